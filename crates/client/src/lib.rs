@@ -35,6 +35,7 @@ pub mod producer;
 pub mod properties;
 mod reader;
 mod record;
+pub mod share_consumer;
 mod telemetry;
 pub mod topics;
 
@@ -55,9 +56,10 @@ pub use reader::fetch;
 pub use record::{
     ConsumerRecord, GroupMetadata, Header, OffsetAndMetadata, Record, TimestampType, TopicPartition,
 };
+pub use share_consumer::{ShareConsumer, ShareRecord};
 
 // A spawned task can hold a reference to any client across an await.
 const _: () = {
     const fn is_shareable<T: Send + Sync>() {}
-    is_shareable::<(Admin, Cluster, Consumer, Producer, consumer::OffsetStore)>();
+    is_shareable::<(Admin, Cluster, Consumer, Producer, ShareConsumer, consumer::OffsetStore)>();
 };

@@ -46,12 +46,12 @@ pub struct GroupListing {
     pub state: Option<String>,
 }
 
-/// A classic group, a consumer group or a streams group.
+/// A group of any type.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerGroupDescription {
     /// Its id.
     pub group_id: String,
-    /// `Classic`, `Consumer` or `Streams`.
+    /// Its type.
     pub group_type: GroupType,
     /// Such as `consumer` or `connect`; empty for a group that only has offsets.
     pub protocol_type: String,
@@ -84,7 +84,7 @@ pub struct MemberDescription {
     pub member_epoch: Option<i32>,
     /// None if the assignment is not in the format of consumers.
     pub assignment: Option<BTreeSet<TopicPartition>>,
-    /// None in a classic group.
+    /// None in a classic group or a share group.
     pub target_assignment: Option<BTreeSet<TopicPartition>>,
     /// Whether it uses the consumer protocol; none if the broker does not report that.
     pub is_upgraded: Option<bool>,

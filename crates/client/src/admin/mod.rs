@@ -24,6 +24,7 @@ mod replicas;
 mod retry;
 mod routes;
 mod scram;
+mod share_groups;
 mod streams_groups;
 #[cfg(test)]
 mod tests;
@@ -58,6 +59,7 @@ pub use security::acl::{
 };
 pub use security::sasl::delegation::TokenHmac;
 pub use security::sasl::scram::ScramMechanism;
+pub use share_groups::ShareOffset;
 pub use tokens::{DelegationToken, NewDelegationToken};
 pub use topics::{NewPartitions, NewTopic, PartitionDescription, TopicDescription};
 pub use transactions::{

@@ -46,7 +46,7 @@ impl Coordinator {
     }
 
     /// Connects to the coordinator, which is looked up first if it is not known.
-    pub(super) async fn connection(&self) -> Result<Connection> {
+    pub(crate) async fn connection(&self) -> Result<Connection> {
         let known = lock(&self.address).clone();
         let address = match known {
             Some(address) => address,
@@ -63,7 +63,7 @@ impl Coordinator {
     }
 
     /// Sends a request in the newest common version up to `version_max`.
-    pub(super) async fn send<'a, R: Request<'a>>(
+    pub(crate) async fn send<'a, R: Request<'a>>(
         &self,
         request: &R,
         version_max: i16,
@@ -94,7 +94,7 @@ impl Coordinator {
     }
 
     /// Sends a member's last request. If it fails, the session expires instead.
-    pub(super) async fn leave<'a, R: Request<'a>>(&self, request: &R, version_max: i16) {
+    pub(crate) async fn leave<'a, R: Request<'a>>(&self, request: &R, version_max: i16) {
         if !matches!(timeout(LEAVE_TIMEOUT, self.send(request, version_max)).await, Ok(Ok(_))) {
             let group_id = &self.group_id;
             tracing::warn!("Failed to leave group {group_id}, which waits for the session timeout");
@@ -102,7 +102,7 @@ impl Coordinator {
     }
 
     /// Turns an error code into a result, and forgets a coordinator that has moved.
-    pub(super) fn check(&self, code: ErrorCode, message: Option<&str>) -> Result<()> {
+    pub(crate) fn check(&self, code: ErrorCode, message: Option<&str>) -> Result<()> {
         if matches!(code, ErrorCode::NOT_COORDINATOR | ErrorCode::COORDINATOR_NOT_AVAILABLE) {
             self.forget(&Error::broker(code, message));
         }

@@ -32,7 +32,7 @@ pub(crate) use coordinator::{Coordinator, RETRY_BACKOFF};
 pub(crate) use offsets::{
     DELETED_TOPIC, Offsets, TopicIds, commit_of, commit_topics, fetched, reported_ids,
 };
-pub(crate) use session::{MemberSettings, Standing};
+pub(crate) use session::{MemberSettings, Signal, Standing, finish_before_stop};
 #[cfg(test)]
 pub(crate) use subscription::encode_assignment;
 pub(crate) use subscription::{Subscription, decode_assignment};

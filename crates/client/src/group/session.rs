@@ -60,7 +60,7 @@ pub(crate) struct Standing {
 }
 
 /// The receiver of a signal that is given by dropping the sender.
-pub(super) type Signal = oneshot::Receiver<Infallible>;
+pub(crate) type Signal = oneshot::Receiver<Infallible>;
 
 /// The application's side of a member. Dropping it makes the member leave in the background.
 pub(super) struct Session {
@@ -243,7 +243,7 @@ impl<A> MemberContext<A> {
 /// Runs a request that may add the member to the group, and returns none on a stop. The request
 /// gets time to finish first: on a new connection the leave could overtake it, and the group would
 /// keep the member until its session expires.
-pub(super) async fn finish_before_stop<T>(
+pub(crate) async fn finish_before_stop<T>(
     request: impl Future<Output = T>,
     stopped: &mut Signal,
 ) -> Option<T> {

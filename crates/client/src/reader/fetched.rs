@@ -11,6 +11,7 @@
 
 use std::collections::{BTreeSet, VecDeque};
 use std::fmt::Display;
+use std::ops::RangeInclusive;
 use std::sync::Arc;
 use std::vec;
 
@@ -284,6 +285,24 @@ impl Fetched {
         }
         unreadable(message)
     }
+}
+
+/// Decodes the records with these offsets. After an error, it has those before the corrupt one.
+pub(crate) fn decode_range(
+    partition: (Arc<str>, i32),
+    batches: Bytes,
+    offsets: RangeInclusive<i64>,
+    decompressor: &mut Decompressor,
+) -> (Vec<ConsumerRecord>, Result<()>) {
+    let position = Position { offset: *offsets.start(), leader_epoch: -1 };
+    let mut fetched = Fetched::new(partition, batches, position, Vec::new());
+    let (mut records, mut has_more) = (Vec::new(), Ok(true));
+    while has_more == Ok(true) && fetched.position.offset <= *offsets.end() {
+        let left = offsets.end().abs_diff(fetched.position.offset).min(RESERVED_RECORDS_MAX as u64);
+        has_more = fetched.take(records.len() + left as usize + 1, decompressor, &mut records);
+    }
+    records.retain(|record| offsets.contains(&record.offset));
+    (records, has_more.map(drop))
 }
 
 /// Decodes the records from `first_offset` on until `out` has `count`, and removes them from

@@ -34,6 +34,7 @@ use crate::record::ConsumerRecord;
 use messages::{Kind, Request, Response, Topics};
 use requests::Sender;
 
+pub(crate) use fetched::decode_range;
 pub(crate) use messages::{Lookup, Position, Start};
 pub(crate) use partition_state::{Rules, has_diverged};
 pub(crate) use positions::Positions;

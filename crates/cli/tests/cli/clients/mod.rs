@@ -5,6 +5,7 @@ mod consumer;
 mod groups;
 mod producer;
 mod records;
+mod share_consumer;
 mod topics;
 
 use std::net::SocketAddr;
