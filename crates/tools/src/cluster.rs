@@ -67,6 +67,20 @@ pub(crate) fn consumer(
     client::Consumer::new(cluster, properties)
 }
 
+/// A share consumer whose failed acknowledgements are printed as warnings.
+pub(crate) fn share_consumer(
+    cluster: &Cluster,
+    properties: &Properties,
+    topic: &str,
+) -> Result<client::ShareConsumer> {
+    terminal::logging::install_warnings(&["klamm_client::share_consumer"]);
+    let mut properties = properties.clone();
+    properties.set("share.acknowledgement.mode", "explicit");
+    let consumer = client::ShareConsumer::new(cluster, &properties, [topic])?;
+    warn_of_unknown(&properties);
+    Ok(consumer)
+}
+
 /// Reads the properties of a file, if one is named, and adds those given as `name=value`.
 /// References to providers (`config.providers`) are resolved.
 ///

@@ -11,7 +11,7 @@ s/(ListTransactions request sent to broker 1 failed).*/\1/
 # The place where a text is no JSON.
 s/(is not a valid JSON): .*/\1/
 # The stack trace that Kafka's tool prints behind the error, which begins with what the error said.
-/^  Error: Executing consumer group command failed due to /{n;/^  2\| java\./d}
+/^  Error: Executing (consumer|share) group command failed due to /{n;/^  2\| (java|org\.apache)\./d}
 # Without a release, our tool shows the one at which a new cluster of Klamm begins: 4.3.
 /^> kafka-features version-mapping$/,/streams\.version/{s/=33 \(4\.4-IV2\)/=30 (4.3-IV0)/;s/(share\.version=)2/\11/;}
 # The order of Kafka 4.3.

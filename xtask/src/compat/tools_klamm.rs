@@ -29,8 +29,12 @@ const FOLDER: &str = "tests/compat/tools";
 /// Remove accepted differences from the answers: those of the node, and those of the tools.
 const ACCEPTED: [&str; 2] = ["accepted.sed", "accepted-klamm.sed"];
 /// The transcripts, and where the log directories of the node of each lie.
-const TRANSCRIPTS: [(&str, &str); 3] =
-    [("transcript", "DATA"), ("directories", "DATA,DATA-2"), ("coordinators", "DATA")];
+const TRANSCRIPTS: [(&str, &str); 4] = [
+    ("transcript", "DATA"),
+    ("directories", "DATA,DATA-2"),
+    ("coordinators", "DATA"),
+    ("shares", "DATA"),
+];
 /// Exit code after SIGTERM. Kafka's tools were recorded in a process that continued, without one.
 const TERMINATED: i32 = 143;
 const SECONDS_MAX: &str = "30";
@@ -46,7 +50,9 @@ pub(super) fn compare(root: &Path) -> Result<()> {
         let recorded = root.join(FOLDER).join(name).with_extension("txt");
         let recorded = fs::read_to_string(recorded).context("read a transcript")?;
         let expected = Transcript::parse(&recorded);
-        let played = play(root, &scratch, &expected, directories)?;
+        let properties = root.join(FOLDER).join(name).with_extension("properties");
+        let properties = properties.exists().then(|| fs::read_to_string(properties)).transpose()?;
+        let played = play(root, &scratch, &expected, directories, &properties.unwrap_or_default())?;
         compare_texts(root, &scratch, &expected, &played)?;
     }
     Ok(())
@@ -57,11 +63,12 @@ fn play(
     scratch: &Path,
     expected: &Transcript,
     directories: &str,
+    properties: &str,
 ) -> Result<Transcript> {
     let tools = link_tools(root, scratch, expected)?;
     let data = scratch.join("data").display().to_string();
     let directories = directories.replace("DATA", &data);
-    let further = format!("log.dirs={directories}\noffsets.topic.num.partitions=1\n");
+    let further = format!("log.dirs={directories}\noffsets.topic.num.partitions=1\n{properties}");
     let node = Node::start_with(root, Server::Klamm, scratch, &further)?;
     let names = Names::new(node.address(), node.controller_address(), data);
     let mut player = Player {

@@ -13,7 +13,7 @@ use tools::commands::{
     acls, broker_api_versions, client_metrics, cluster, configs, console_consumer,
     console_producer, consumer_groups, consumer_perf_test, delegation_tokens, delete_records,
     dump_log, e2e_latency, features, get_offsets, groups, leader_election, log_dirs, log_replay,
-    log_verify, metadata_quorum, metrics, producer_perf_test, reassign_partitions,
+    log_verify, metadata_quorum, metrics, producer_perf_test, reassign_partitions, share_groups,
     streams_application_reset, topics, transactions, verifiable_consumer, verifiable_producer,
 };
 
@@ -228,6 +228,22 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: consumer_groups::TOOL.grammar(),
         marks_failures: true,
         run: consumer_groups::run,
+    },
+    Command {
+        words: &["console-share-consumer"],
+        tool: "kafka-console-share-consumer",
+        about: "Print the records of a topic as a worker of a queue.",
+        grammar: console_consumer::share::TOOL.grammar(),
+        marks_failures: false,
+        run: console_consumer::share::run,
+    },
+    Command {
+        words: &["share-groups"],
+        tool: "kafka-share-groups",
+        about: "Manage share groups and reset their offsets.",
+        grammar: share_groups::TOOL.grammar(),
+        marks_failures: true,
+        run: share_groups::run,
     },
     Command {
         words: &["groups"],
@@ -526,6 +542,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         run: consumer_perf_test::run,
     },
     Command {
+        words: &["share-consumer-perf-test"],
+        tool: "kafka-share-consumer-perf-test",
+        about: "Measure the throughput of share consumers.",
+        grammar: consumer_perf_test::share::TOOL.grammar(),
+        marks_failures: false,
+        run: consumer_perf_test::share::run,
+    },
+    Command {
         words: &["e2e-latency"],
         tool: "kafka-e2e-latency",
         about: "Measure end-to-end latency.",
@@ -548,6 +572,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: verifiable_consumer::TOOL.grammar(),
         marks_failures: false,
         run: verifiable_consumer::run,
+    },
+    Command {
+        words: &["verifiable-share-consumer"],
+        tool: "kafka-verifiable-share-consumer",
+        about: "Consume a queue and print JSON events, for tests.",
+        grammar: verifiable_consumer::share::TOOL.grammar(),
+        marks_failures: false,
+        run: verifiable_consumer::share::run,
     },
     Command {
         words: &["container", "run"],

@@ -35,6 +35,8 @@ pub(super) const HEADINGS: &[Heading] = &[
             "get-offsets",
             "delete-records",
             "groups",
+            "console-share-consumer",
+            "share-groups",
             "transactions",
             "streams-application-reset",
         ],
@@ -62,7 +64,13 @@ pub(super) const HEADINGS: &[Heading] = &[
     Heading { title: "ZooKeeper commands", names: &["zookeeper *"] },
     Heading {
         title: "benchmark and test commands",
-        names: &["producer-perf-test", "consumer-perf-test", "e2e-latency", "verifiable-*"],
+        names: &[
+            "producer-perf-test",
+            "consumer-perf-test",
+            "share-consumer-perf-test",
+            "e2e-latency",
+            "verifiable-*",
+        ],
     },
     Heading {
         title: "installation commands",

@@ -366,8 +366,9 @@ mod tests {
         check("klamm server frobnicate", server);
         let produce = "`console-producer`, `producer-perf-test` or `verifiable-producer`";
         check("klamm produce --topic a", produce);
-        let consume = "`console-consumer`, `consumer-groups`, `consumer-perf-test` or \
-                       `verifiable-consumer`";
+        let consume = "`console-consumer`, `consumer-groups`, `console-share-consumer`, \
+                       `consumer-perf-test`, `share-consumer-perf-test`, `verifiable-consumer` or \
+                       `verifiable-share-consumer`";
         check("klamm consume a", consume);
         check("klamm consume", consume);
     }

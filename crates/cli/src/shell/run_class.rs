@@ -21,6 +21,7 @@ const CLASSES: &[(&str, &str)] = &[
     ("ConnectStandalone", "connect-standalone"),
     ("ConsoleConsumer", "kafka-console-consumer"),
     ("ConsoleProducer", "kafka-console-producer"),
+    ("ConsoleShareConsumer", "kafka-console-share-consumer"),
     ("ConsumerGroupCommand", "kafka-consumer-groups"),
     ("ConsumerPerformance", "kafka-consumer-perf-test"),
     ("DelegationTokenCommand", "kafka-delegation-tokens"),
@@ -39,12 +40,15 @@ const CLASSES: &[(&str, &str)] = &[
     ("ProducerPerformance", "kafka-producer-perf-test"),
     ("QuorumPeerMain", "zookeeper-start"),
     ("ReassignPartitionsCommand", "kafka-reassign-partitions"),
+    ("ShareConsumerPerformance", "kafka-share-consumer-perf-test"),
+    ("ShareGroupCommand", "kafka-share-groups"),
     ("StorageTool", "kafka-storage"),
     ("StreamsResetter", "kafka-streams-application-reset"),
     ("TopicCommand", "kafka-topics"),
     ("TransactionsCommand", "kafka-transactions"),
     ("VerifiableConsumer", "kafka-verifiable-consumer"),
     ("VerifiableProducer", "kafka-verifiable-producer"),
+    ("VerifiableShareConsumer", "kafka-verifiable-share-consumer"),
     ("ZooKeeperMain", zookeeper_shell::APACHE_TOOL),
 ];
 /// Former options of any tool, with their successors.
@@ -61,8 +65,12 @@ const IGNORED: [(&str, bool); 5] = [
     ("--offsets", true),
     ("--threads", true),
 ];
-/// This tool has an option `--offsets` of its own.
-const GROUPS_TOOL: &str = "kafka-consumer-groups";
+/// The tools in which one of those is a current option.
+const CURRENT: [(&str, &str); 3] = [
+    ("kafka-consumer-groups", "--offsets"),
+    ("kafka-share-consumer-perf-test", "--threads"),
+    ("kafka-share-groups", "--offsets"),
+];
 
 /// The command line of the tool, with its name first.
 pub(super) fn translate(arguments: &[String]) -> Result<Vec<String>> {
@@ -89,7 +97,7 @@ pub(super) fn translate(arguments: &[String]) -> Result<Vec<String>> {
     line.extend(is_daemon.then(|| "-daemon".to_owned()));
     while let Some(argument) = arguments.next() {
         let (option, value) = argument.split_at(argument.find('=').unwrap_or(argument.len()));
-        let is_own = (tool, option) == (GROUPS_TOOL, "--offsets");
+        let is_own = CURRENT.contains(&(tool, option));
         match IGNORED.into_iter().find(|it| it.0 == option && !is_own) {
             Some((_, true)) if value.is_empty() => _ = arguments.next(),
             Some(_) => {}

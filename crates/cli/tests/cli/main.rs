@@ -25,6 +25,7 @@ mod reassigning;
 mod released;
 mod secured_tools;
 mod server_control;
+mod share_groups;
 mod storage;
 mod top_level;
 mod topics;

@@ -30,6 +30,13 @@ pub fn execution_failure(error: Error) -> Failure {
     Failure { exception, text }
 }
 
+/// A failure that is printed with the class of its exception.
+pub fn class_failure(error: Error) -> Failure {
+    let exception = Exception::from(&error);
+    let text = exception.with_class();
+    Failure { exception, text }
+}
+
 /// A failure of which only the message is printed.
 pub fn plain_failure(error: Error) -> Failure {
     let exception = Exception::from(&error);

@@ -25,6 +25,7 @@ pub mod metrics;
 pub mod producer_perf_test;
 pub mod reassign_partitions;
 mod reset_options;
+pub mod share_groups;
 pub mod streams_application_reset;
 pub mod topics;
 pub mod transactions;

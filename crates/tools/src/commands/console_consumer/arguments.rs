@@ -30,6 +30,9 @@ pub(super) struct Arguments {
     pub(super) warnings: Vec<String>,
 }
 
+/// Makes the error for invalid arguments from its message.
+type Refuse<'a> = dyn Fn(String) -> anyhow::Error + 'a;
+
 /// The topics or the partition to read.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Source {
@@ -55,28 +58,36 @@ pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<O
     }
     let refuse = |message: String| TOOL.refusal(program, &message);
     let source = source(&values).map_err(refuse)?;
-    let warnings = deprecations(&values).map_err(refuse)?;
-    let consumer = consumer(&values, &source, random, &refuse)?;
-    let class = values.last("formatter").unwrap_or(Formatter::DEFAULT);
-    let properties = formatter_properties(&values)?;
-    let formatter = Formatter::configure(class, &properties);
-    let formatter = formatter.map_err(|error| refuse(format!("{error:#}")))?;
-    let count = values.number::<i32>("max-messages").map_err(refuse)?;
-    let timeout = values.number::<i64>("timeout-ms").map_err(refuse)?;
+    let warnings = deprecations(&values, "consumer.config").map_err(refuse)?;
+    let as_error = |message| refuse(message).into();
+    let consumer = consumer(&values, &source, random, &as_error)?;
+    let formatter = formatter(&values, &as_error)?;
+    let (message_count_max, timeout_ms) = limits(&values).map_err(refuse)?;
     Ok(Some(Arguments {
         bootstrap_servers: values.last("bootstrap-server").unwrap_or_default().into(),
         source,
         consumer,
         formatter,
-        message_count_max: match count {
-            None | Some(-1) => None,
-            Some(count) => Some(u64::try_from(count).unwrap_or(0)),
-        },
-        timeout_ms: timeout.and_then(|timeout| u64::try_from(timeout).ok()),
+        message_count_max,
+        timeout_ms,
         is_error_skipped: values.has("skip-message-on-error"),
         is_systest: values.has("enable-systest-events"),
         warnings,
     }))
+}
+
+/// `--max-messages` and `--timeout-ms`; none for no limit.
+pub(super) fn limits(values: &Values) -> Result<(Option<u64>, Option<u64>), String> {
+    let count = values.number::<i32>("max-messages")?.filter(|count| *count != -1);
+    let timeout = values.number::<i64>("timeout-ms")?;
+    let count = count.map(|count| u64::try_from(count).unwrap_or(0));
+    Ok((count, timeout.and_then(|timeout| u64::try_from(timeout).ok())))
+}
+
+pub(super) fn formatter(values: &Values, refuse: &Refuse<'_>) -> Result<Formatter> {
+    let class = values.last("formatter").unwrap_or(Formatter::DEFAULT);
+    let formatter = Formatter::configure(class, &formatter_properties(values)?);
+    formatter.map_err(|error| refuse(format!("{error:#}")))
 }
 
 fn source(values: &Values) -> Result<Source, String> {
@@ -131,11 +142,11 @@ fn start(offset: &str) -> Result<SeekTo, String> {
 }
 
 /// Warnings about deprecated options; an option together with its successor is refused.
-fn deprecations(values: &Values) -> Result<Vec<String>, String> {
+pub(super) fn deprecations(values: &Values, old_file_option: &str) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for (new, old) in [
         ("command-property", "consumer-property"),
-        ("command-config", "consumer.config"),
+        ("command-config", old_file_option),
         ("formatter-property", "property"),
     ] {
         if values.has(new) && values.has(old) {
@@ -151,14 +162,13 @@ fn deprecations(values: &Values) -> Result<Vec<String>, String> {
     Ok(warnings)
 }
 
-fn consumer<E: Into<anyhow::Error>>(
+/// The properties that the arguments give, and the group id, on which all must agree.
+pub(super) fn given(
     values: &Values,
-    source: &Source,
-    random: u32,
-    refuse: &impl Fn(String) -> E,
-) -> Result<Properties> {
-    let refuse = |message| -> anyhow::Error { refuse(message).into() };
-    let file = values.current("command-config", "consumer.config");
+    old_file_option: &'static str,
+    refuse: &Refuse<'_>,
+) -> Result<(Properties, Option<String>)> {
+    let file = values.current("command-config", old_file_option);
     let pairs = values.current("command-property", "consumer-property");
     let of_file = cluster::properties(values.last(file), std::iter::empty())?;
     let given = cluster::properties(None, values.all(pairs))?;
@@ -168,20 +178,30 @@ fn consumer<E: Into<anyhow::Error>>(
     if groups.len() > 1 {
         let groups = groups.iter().map(|group| format!("'{group}'"));
         let groups = groups.collect::<Vec<_>>().join(", ");
-        let where_from = "(directly using '--group', via '--consumer-property', or via \
-                          '--consumer.config')";
+        let where_from = format!(
+            "(directly using '--group', via '--consumer-property', or via '--{old_file_option}')"
+        );
         return Err(refuse(format!(
             "The group ids provided in different places {where_from} do not match. Detected \
              group ids: {groups}"
         )));
     }
     let group = groups.first().map(|group| (*group).to_owned());
+    Ok((cluster::properties(values.last(file), values.all(pairs))?, group))
+}
+
+fn consumer(
+    values: &Values,
+    source: &Source,
+    random: u32,
+    refuse: &Refuse<'_>,
+) -> Result<Properties> {
+    let (mut consumer, group) = given(values, "consumer.config", refuse)?;
     let is_partition = matches!(source, Source::Partition { .. });
     if group.is_some() && is_partition {
         let message = "Options group and partition cannot be specified together.";
         return Err(refuse(message.to_owned()));
     }
-    let mut consumer = cluster::properties(values.last(file), values.all(pairs))?;
     reset(&mut consumer, values.has("from-beginning"))?;
     consumer.set_default("client.id", "console-consumer");
     consumer.set_default("allow.auto.create.topics", "true");

@@ -17,9 +17,13 @@ pub(super) struct Coordinated {
 }
 
 /// Kafka's formatters, by the ends of their class names.
-const COORDINATED: [(&str, Coordinated); 4] = [
+const COORDINATED: [(&str, Coordinated); 5] = [
     ("OffsetsMessageFormatter", Coordinated { log: CoordinatorLog::Group, types: &[0, 1] }),
     ("GroupMetadataMessageFormatter", Coordinated { log: CoordinatorLog::Group, types: &[2] }),
+    (
+        "ShareGroupMessageFormatter",
+        Coordinated { log: CoordinatorLog::Group, types: &[10, 11, 12, 13, 14, 15] },
+    ),
     (
         "TransactionLogMessageFormatter",
         Coordinated { log: CoordinatorLog::Transaction, types: &[] },

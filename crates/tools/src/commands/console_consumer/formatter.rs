@@ -65,19 +65,24 @@ impl Formatter {
         }
     }
 
-    /// Appends a record to `out`.
+    /// Appends a record to `out`. Only share groups count deliveries.
     ///
     /// # Errors
     /// When a deserializer does not take its bytes, as the exception of Kafka's; `out` is as before
     /// then.
-    pub(super) fn write(&self, record: &ConsumerRecord, out: &mut Vec<u8>) -> Result<()> {
+    pub(super) fn write(
+        &self,
+        record: &ConsumerRecord,
+        delivery_count: Option<i16>,
+        out: &mut Vec<u8>,
+    ) -> Result<()> {
         let columns = match self {
             Self::NoOp => return Ok(()),
             Self::Coordinator(coordinated) => return coordinated.write(record, out),
             Self::Default(columns) | Self::Logging(columns) => columns,
         };
         let before = out.len();
-        if let Err(message) = columns.write(record, out) {
+        if let Err(message) = columns.write(record, delivery_count, out) {
             out.truncate(before);
             return Err(unreadable(&message));
         }
@@ -90,7 +95,12 @@ impl Formatter {
     ///
     /// # Errors
     /// When a deserializer does not take its bytes, as the exception of Kafka's.
-    pub(super) fn write_json(&self, record: &ConsumerRecord, out: &mut Vec<u8>) -> Result<()> {
+    pub(super) fn write_json(
+        &self,
+        record: &ConsumerRecord,
+        delivery_count: Option<i16>,
+        out: &mut Vec<u8>,
+    ) -> Result<()> {
         let object = match self {
             Self::NoOp => return Ok(()),
             Self::Coordinator(coordinated) => {
@@ -104,6 +114,10 @@ impl Formatter {
                 let deserializers = [columns.headers, columns.key, columns.value];
                 json::object(record, deserializers).map_err(|message| unreadable(&message))?
             }
+        };
+        let object = match delivery_count {
+            Some(count) => object.with("deliveryCount", count),
+            None => object,
         };
         self.log(record);
         // Writing to memory cannot fail.
@@ -162,7 +176,12 @@ impl Columns {
         }
     }
 
-    fn write(&self, record: &ConsumerRecord, out: &mut Vec<u8>) -> Result<(), String> {
+    fn write(
+        &self,
+        record: &ConsumerRecord,
+        delivery_count: Option<i16>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), String> {
         let mut line = Line { columns: self, out, is_begun: false };
         if self.is_timestamp {
             let text = format_args!("{}:{}", type_of(record), record.timestamp);
@@ -175,8 +194,10 @@ impl Columns {
             line.begin().show(format_args!("Offset:{}", record.offset));
         }
         if self.is_delivery {
-            // Only share groups count deliveries.
-            line.begin().show(format_args!("Delivery:NOT_PRESENT"));
+            match delivery_count {
+                Some(count) => line.begin().show(format_args!("Delivery:{count}")),
+                None => line.begin().show(format_args!("Delivery:NOT_PRESENT")),
+            }
         }
         if self.is_epoch {
             // Kafka's tool always prints this.
@@ -288,7 +309,7 @@ mod tests {
         let properties = Properties::from_iter(pairs.iter().copied());
         let formatter = Formatter::configure(Formatter::DEFAULT, &properties)?;
         let mut out = b"before|".to_vec();
-        let written = formatter.write(record, &mut out);
+        let written = formatter.write(record, None, &mut out);
         let text = String::from_utf8(out).unwrap();
         written.map(|()| text.strip_prefix("before|").unwrap().to_owned())
     }

@@ -14,6 +14,7 @@ mod deserializer;
 mod formatter;
 mod json;
 mod options;
+pub mod share;
 mod source;
 
 use std::io::{self, ErrorKind, Write};
@@ -57,14 +58,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode> {
     let mut signals = Signals::catch(OnHangup::Stop).context("catch signals")?;
     let timeout = arguments.timeout_ms.map(Duration::from_millis);
-    let mut printing = Printing {
-        formatter: arguments.formatter,
-        is_error_skipped: arguments.is_error_skipped,
-        count: 0,
-        count_max: arguments.message_count_max,
-        text: Vec::new(),
-        out,
-    };
+    let (is_error_skipped, count_max) = (arguments.is_error_skipped, arguments.message_count_max);
+    let mut printing = Printing::new(arguments.formatter, is_error_skipped, count_max, out);
     let deadline = timeout.map(|timeout| Instant::now() + timeout);
     let (servers, properties) = (&arguments.bootstrap_servers, &arguments.consumer);
     let opening = async {
@@ -91,13 +86,7 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
             end
         }
     };
-    let code = tell(&end);
-    let count = printing.count;
-    let _ = writeln!(io::stderr(), "Processed a total of {count} messages");
-    if arguments.is_systest {
-        writeln!(out, "shutdown_complete")?;
-    }
-    Ok(code)
+    printing.finish(&end, arguments.is_systest)
 }
 
 const UNKNOWN: &str = "Unknown error when running consumer:";
@@ -157,7 +146,26 @@ struct Printing<'a> {
     out: &'a mut dyn Output,
 }
 
-impl Printing<'_> {
+impl<'a> Printing<'a> {
+    fn new(
+        formatter: Formatter,
+        is_error_skipped: bool,
+        count_max: Option<u64>,
+        out: &'a mut dyn Output,
+    ) -> Self {
+        Self { formatter, is_error_skipped, count: 0, count_max, text: Vec::new(), out }
+    }
+
+    /// Prints the reason for the end and the number of records. Returns the exit code.
+    fn finish(self, end: &End, is_systest: bool) -> Result<ExitCode> {
+        let code = tell(end);
+        let _ = writeln!(io::stderr(), "Processed a total of {} messages", self.count);
+        if is_systest {
+            writeln!(self.out, "shutdown_complete")?;
+        }
+        Ok(code)
+    }
+
     async fn print_all(
         &mut self,
         records: &mut Records,
@@ -186,27 +194,37 @@ impl Printing<'_> {
     /// Prints records that were fetched together. Returns how many are done, and the reason if that
     /// was the end.
     fn print(&mut self, batch: &[ConsumerRecord]) -> (usize, Option<End>) {
+        self.print_each(batch.iter().map(|record| (record, None)), &mut Vec::new())
+    }
+
+    /// The same for records with their delivery counts. Adds the indexes of skipped ones.
+    fn print_each<'r>(
+        &mut self,
+        batch: impl ExactSizeIterator<Item = (&'r ConsumerRecord, Option<i16>)>,
+        skipped: &mut Vec<usize>,
+    ) -> (usize, Option<End>) {
         let left = self.count_max.map(|max| max.saturating_sub(self.count));
         let left = left.and_then(|left| usize::try_from(left).ok());
-        let batch = &batch[..batch.len().min(left.unwrap_or(usize::MAX))];
+        let count = batch.len().min(left.unwrap_or(usize::MAX));
         let is_json = self.out.objects().is_some();
         let mut written = 0;
-        for (index, record) in batch.iter().enumerate() {
+        for (index, (record, delivery_count)) in batch.take(count).enumerate() {
             let shown = match is_json {
-                true => self.formatter.write_json(record, &mut self.text),
-                false => self.formatter.write(record, &mut self.text),
+                true => self.formatter.write_json(record, delivery_count, &mut self.text),
+                false => self.formatter.write(record, delivery_count, &mut self.text),
             };
             let end = match shown {
                 Ok(()) => None,
                 Err(error) if self.is_error_skipped => {
                     let what = "Error processing message, skipping this message:";
                     cluster::log_error(what, &error.to_string());
+                    skipped.push(index);
                     None
                 }
                 Err(error) => Some(End::Formatter(error)),
             };
             let done = index + 1;
-            let is_last = done == batch.len() || end.is_some();
+            let is_last = done == count || end.is_some();
             if is_last || self.text.len() >= TEXT_BYTES_MAX {
                 if let Err(error) = self.write() {
                     return (written, Some(End::Output(error)));

@@ -1,6 +1,7 @@
 //! `--delete` and `--delete-offsets`.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 
 use anyhow::Result;
 use client::exception::Exception;
@@ -25,12 +26,19 @@ pub(super) async fn groups(
 ) -> Result<()> {
     let named = (!values.has("all-groups")).then(|| values.all("group"));
     let ids = groups.ids(named).await?;
-    let results = groups.delete(&ids).await;
+    Ok(print_deletions("consumer", &groups.delete(&ids).await, out)?)
+}
+
+pub(crate) fn print_deletions(
+    group_type: &str,
+    results: &BTreeMap<String, Result<(), Error>>,
+    out: &mut dyn Output,
+) -> io::Result<()> {
     let rows = results.iter().map(|(group, result)| {
         let object = Object::new().with("group", group.as_str());
         object.with_outcome(exception(result).as_ref())
     });
-    Ok(out.rows(rows, || outcome_of_groups(&results))?)
+    out.rows(rows, || outcome_of_groups(group_type, results))
 }
 
 /// Deletes offsets of a group.
@@ -74,7 +82,7 @@ fn exception(result: &Result<(), Error>) -> Option<Exception> {
     result.as_ref().err().map(Exception::from)
 }
 
-fn outcome_of_groups(results: &BTreeMap<String, Result<(), Error>>) -> String {
+fn outcome_of_groups(group_type: &str, results: &BTreeMap<String, Result<(), Error>>) -> String {
     let deleted = results.iter().filter(|(_, result)| result.is_ok());
     let deleted: Vec<String> = deleted.map(|(id, _)| format!("'{id}'")).collect();
     let deleted = deleted.join(", ");
@@ -85,11 +93,11 @@ fn outcome_of_groups(results: &BTreeMap<String, Result<(), Error>>) -> String {
     });
     let failed: String = failed.collect();
     if failed.is_empty() {
-        return format!("Deletion of requested consumer groups ({deleted}) was successful.\n");
+        return format!("Deletion of requested {group_type} groups ({deleted}) was successful.\n");
     }
-    let mut outcome = format!("\nError: Deletion of some consumer groups failed:\n{failed}");
+    let mut outcome = format!("\nError: Deletion of some {group_type} groups failed:\n{failed}");
     if !deleted.is_empty() {
-        let what = "These consumer groups were deleted successfully:";
+        let what = format!("These {group_type} groups were deleted successfully:");
         outcome.push_str(&format!("\n{what} {deleted}\n"));
     }
     outcome
@@ -162,7 +170,7 @@ mod tests {
     fn groups_that_are_deleted_and_those_that_are_not_are_told() {
         let mut results = BTreeMap::from([("a".to_owned(), Ok(())), ("b".to_owned(), Ok(()))]);
         let expected = "Deletion of requested consumer groups ('a', 'b') was successful.\n";
-        assert_eq!(outcome_of_groups(&results), expected);
+        assert_eq!(outcome_of_groups("consumer", &results), expected);
         results.insert("b".to_owned(), refused(ErrorCode::NON_EMPTY_GROUP));
         let expected = "
 Error: Deletion of some consumer groups failed:
@@ -171,7 +179,7 @@ Error: Deletion of some consumer groups failed:
 
 These consumer groups were deleted successfully: 'a'
 ";
-        assert_eq!(outcome_of_groups(&results), expected);
+        assert_eq!(outcome_of_groups("consumer", &results), expected);
     }
 
     #[test]

@@ -14,14 +14,18 @@ use crate::json_fields::JsonFields;
 ///
 /// # Errors
 /// When it cannot be written.
-pub(super) fn tell(error: &anyhow::Error, out: &mut dyn Output) -> io::Result<()> {
+pub(crate) fn print_failure(
+    group_type: &str,
+    error: &anyhow::Error,
+    out: &mut dyn Output,
+) -> io::Result<()> {
     let object = match error.downcast_ref::<Failure>() {
         Some(failure) => Object::new().with_outcome(Some(&failure.exception)),
         None => cluster::failure(error),
     };
     out.rows([object], || {
         let cause = cluster::exception_of(error);
-        format!("\nError: Executing consumer group command failed due to {cause}\n")
+        format!("\nError: Executing {group_type} group command failed due to {cause}\n")
     })
 }
 
@@ -46,7 +50,9 @@ mod tests {
     #[test]
     fn a_failure_is_told_with_its_wrapping_and_is_without_it_in_json() {
         let error = || Error::broker(ErrorCode::NON_EMPTY_GROUP, Some("No."));
-        let told = |error: Failure, out: &mut dyn Output| tell(&error.into(), out).unwrap();
+        let told = |error: Failure, out: &mut dyn Output| {
+            print_failure("consumer", &error.into(), out).unwrap()
+        };
         let mut text = Vec::new();
         told(execution_failure(error()), &mut text);
         told(plain_failure(error()), &mut text);

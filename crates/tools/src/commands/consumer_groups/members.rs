@@ -103,7 +103,7 @@ impl Member {
 }
 
 /// Partitions as objects, and as `topic:0,1;other:3`.
-fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> Cell {
+pub(crate) fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> Cell {
     let objects = partitions.iter().flatten().map(|it| Object::of_partition(it).finish());
     let json = match partitions {
         Some(_) => array(objects),

@@ -40,6 +40,15 @@ pub(crate) use csv::read as read_plan;
 pub use options::TOOL;
 pub(crate) use reset::{ago_ms, moment_ms};
 
+// The parts that `share-groups` uses too.
+pub(super) use delete::print_deletions;
+pub(super) use failure::print_failure;
+pub(super) use members::assignment_cell;
+pub(super) use options::{check_describe, check_values, timeout};
+pub(super) use reset::{named_partitions, new_offsets, print_plan};
+pub(super) use states::state_cell;
+pub(super) use summary::coordinator_cell;
+
 /// Runs the tool.
 ///
 /// # Errors
@@ -61,7 +70,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         Err(error) => match error.downcast_ref::<Exception>() {
             Some(refused) => Err(refuse(&refused.message)),
             None => {
-                failure::tell(&error, out)?;
+                print_failure("consumer", &error, out)?;
                 Ok(ExitCode::SUCCESS)
             }
         },
@@ -85,7 +94,7 @@ fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     properties.set_default("client.id", ADMIN_CLIENT_ID);
     cluster::run(async {
         let values = &parsed.values;
-        let timeout = options::timeout(parsed)?;
+        let timeout = timeout(parsed)?;
         let first = FirstCall { name: first_call(values), timeout: Some(timeout) };
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
         let groups = ClusterGroups::new(admin.with_timeout(timeout), cluster::warn);

@@ -95,7 +95,7 @@ const TIMEOUT_MS: u64 = 30_000;
 ///
 /// # Errors
 /// When the option was given several times.
-pub(super) fn timeout(parsed: &Parsed) -> Result<Duration> {
+pub(crate) fn timeout(parsed: &Parsed) -> Result<Duration> {
     parsed.single("timeout")?;
     let timeout_ms = parsed.values.number::<i64>("timeout");
     let timeout_ms = timeout_ms.map_err(Exception::illegal_argument)?;
@@ -148,7 +148,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
 }
 
 /// Checks that numbers are numbers, and that no option is without effect.
-fn check_values(values: &Values) -> Result<(), String> {
+pub(crate) fn check_values(values: &Values) -> Result<(), String> {
     for number in ["timeout", "to-offset", "shift-by"] {
         values.number::<i64>(number)?;
     }
@@ -172,7 +172,7 @@ fn check_values(values: &Values) -> Result<(), String> {
     }
 }
 
-fn check_describe(values: &Values) -> Result<(), String> {
+pub(crate) fn check_describe(values: &Values) -> Result<(), String> {
     check_scope(values, "describe")?;
     let views = ["members", "offsets", "state"];
     if views.iter().filter(|view| values.has(view)).count() > 1 {

@@ -51,10 +51,14 @@ pub(super) async fn run(
         };
         plan.insert(id, offsets);
     }
-    let table = plan::table(&plan);
+    print_plan(&plan, values, out)
+}
+
+pub(crate) fn print_plan(plan: &Plan, values: &Values, out: &mut dyn Output) -> Result<()> {
+    let table = plan::table(plan);
     if values.has("export") {
         let with_groups = values.all("group").count() != 1;
-        let text = || csv::write(&plan, with_groups) + "\n";
+        let text = || csv::write(plan, with_groups) + "\n";
         return Ok(out.rows(table.objects(), text)?);
     }
     match plan.is_empty() {
@@ -92,6 +96,14 @@ async fn partitions(
         let message = "One of the reset scopes should be defined: --all-topics, --topic.";
         return Err(Exception::illegal_argument(message).into());
     }
+    named_partitions(groups, values).await
+}
+
+/// The partitions that `--topic` selects.
+pub(crate) async fn named_partitions(
+    groups: &ClusterGroups,
+    values: &Values,
+) -> Result<BTreeSet<TopicPartition>> {
     let scope = Scope::parse(values.all("topic"))?;
     let mut partitions = scope.partitions;
     let topics = groups.topics(&scope.topics).await.map_err(plain_failure)?;
@@ -102,7 +114,7 @@ async fn partitions(
     Ok(partitions)
 }
 
-async fn new_offsets(
+pub(crate) async fn new_offsets(
     groups: &ClusterGroups,
     values: &Values,
     group: &str,

@@ -48,7 +48,7 @@ impl fmt::Display for State {
 }
 
 /// The name of a state, marked if consumers do not read in it.
-pub(super) fn state_cell(name: Option<&str>) -> Cell {
+pub(crate) fn state_cell(name: Option<&str>) -> Cell {
     let cell = match name {
         Some(name) => Cell::of(name),
         None => Cell::with_text(Value::Null, "Unknown"),

@@ -33,9 +33,6 @@ impl Summary {
 
     /// The group as a table of one row.
     pub(super) fn table(&self, is_verbose: bool) -> Table {
-        let Node { id, address: Address { host, port }, .. } = &self.coordinator;
-        let json = Object::new().with("id", *id).with("host", host.as_str()).with("port", *port);
-        let coordinator = Cell::of_json(json.finish(), format!("{host}:{port}  ({id})"));
         let [epoch, target_epoch] = self.epochs;
         Table {
             layout: Layout::HEADED,
@@ -51,7 +48,7 @@ impl Summary {
             ],
             rows: vec![vec![
                 Cell::of(self.group.as_str()),
-                coordinator,
+                coordinator_cell(&self.coordinator),
                 Cell::of(self.strategy.as_deref()),
                 state_cell(Some(&self.state)),
                 Cell::of(epoch),
@@ -60,6 +57,12 @@ impl Summary {
             ]],
         }
     }
+}
+
+pub(crate) fn coordinator_cell(coordinator: &Node) -> Cell {
+    let Node { id, address: Address { host, port }, .. } = coordinator;
+    let json = Object::new().with("id", *id).with("host", host.as_str()).with("port", *port);
+    Cell::of_json(json.finish(), format!("{host}:{port}  ({id})"))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ mod options;
 mod progress;
 mod rebalances;
 mod report;
+pub mod share;
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -97,17 +98,22 @@ fn conclude(
     (start_ms, rebalance_ms): (i64, i64),
     out: &mut dyn Output,
 ) -> Result<()> {
-    if progress.record_count < plan.record_count {
+    warn_of_timeout(plan, progress.record_count, out)?;
+    let total = Total { start_ms, end_ms: system::wall_ms(), rebalance_ms };
+    if !plan.is_detailed {
+        progress.total(&total).print(&plan.dates, out)?;
+    }
+    Ok(())
+}
+
+fn warn_of_timeout(plan: &Plan, record_count: u64, out: &mut dyn Output) -> Result<()> {
+    if record_count < plan.record_count {
         writeln!(
             out,
             "WARNING: Exiting before consuming the expected number of records: timeout ({} ms) \
              exceeded. You can use the --timeout option to increase the timeout.",
             plan.timeout_ms
         )?;
-    }
-    let total = Total { start_ms, end_ms: system::wall_ms(), rebalance_ms };
-    if !plan.is_detailed {
-        progress.total(&total).print(&plan.dates, out)?;
     }
     Ok(())
 }

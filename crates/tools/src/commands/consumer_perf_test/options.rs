@@ -21,14 +21,10 @@ pub const TOOL: Tool = Tool {
     about: "Measures consumer throughput.",
     options: &[
         OptionSpec::BOOTSTRAP_SERVER,
-        OptionSpec::optional("command-config", "FILE", "A properties file for the consumer."),
-        OptionSpec::optional("command-property", "NAME=VALUE", "A consumer property."),
-        OptionSpec::optional("consumer.config", "FILE", "Deprecated: use --command-config."),
-        OptionSpec::optional(
-            "date-format",
-            "PATTERN",
-            "The format of times. Default: yyyy-MM-dd HH:mm:ss:SSS.",
-        ),
+        COMMAND_CONFIG,
+        COMMAND_PROPERTY,
+        CONSUMER_CONFIG,
+        DATE_FORMAT,
         OptionSpec::optional(
             "fetch-size",
             "BYTES",
@@ -40,31 +36,58 @@ pub const TOOL: Tool = Tool {
         ),
         OptionSpec::optional("group", "GROUP", "The consumer group id. Default: a new group."),
         OptionSpec::HELP,
-        OptionSpec::flag("hide-header", "Do not print the header line."),
+        HIDE_HEADER,
         OptionSpec::optional(
             "include",
             "PATTERN",
             "Read the topics whose names match this regular expression.",
         ),
-        OptionSpec::optional("messages", "COUNT", "Deprecated: use --num-records."),
-        OptionSpec::optional("num-records", "COUNT", "The number of records to read."),
-        OptionSpec::flag("print-metrics", "Print the consumer's metrics at the end."),
-        OptionSpec::optional("reporting-interval", "MS", "Time between reports. Default: 5000."),
-        OptionSpec::flag("show-detailed-stats", "Print a report after each reporting interval."),
-        OptionSpec::optional(
-            "socket-buffer-size",
-            "BYTES",
-            "The size of the socket's receive buffer. Default: 2097152.",
-        ),
-        OptionSpec::optional(
-            "timeout",
-            "[MS]",
-            "Exit if no record arrives for this long. Default: 10000.",
-        ),
+        MESSAGES,
+        NUM_RECORDS,
+        PRINT_METRICS,
+        REPORTING_INTERVAL,
+        DETAILED_STATS,
+        SOCKET_BUFFER_SIZE,
+        TIMEOUT,
         OptionSpec::optional("topic", "TOPIC", "The topic to read."),
         OptionSpec::VERSION,
     ],
 };
+
+// The options that the share consumer has too.
+pub(super) const COMMAND_CONFIG: OptionSpec =
+    OptionSpec::optional("command-config", "FILE", "A properties file for the consumer.");
+pub(super) const COMMAND_PROPERTY: OptionSpec =
+    OptionSpec::optional("command-property", "NAME=VALUE", "A consumer property.");
+pub(super) const CONSUMER_CONFIG: OptionSpec =
+    OptionSpec::optional("consumer.config", "FILE", "Deprecated: use --command-config.");
+pub(super) const DATE_FORMAT: OptionSpec = OptionSpec::optional(
+    "date-format",
+    "PATTERN",
+    "The format of times. Default: yyyy-MM-dd HH:mm:ss:SSS.",
+);
+pub(super) const HIDE_HEADER: OptionSpec =
+    OptionSpec::flag("hide-header", "Do not print the header line.");
+pub(super) const MESSAGES: OptionSpec =
+    OptionSpec::optional("messages", "COUNT", "Deprecated: use --num-records.");
+pub(super) const NUM_RECORDS: OptionSpec =
+    OptionSpec::optional("num-records", "COUNT", "The number of records to read.");
+pub(super) const PRINT_METRICS: OptionSpec =
+    OptionSpec::flag("print-metrics", "Print the consumer's metrics at the end.");
+pub(super) const REPORTING_INTERVAL: OptionSpec =
+    OptionSpec::optional("reporting-interval", "MS", "Time between reports. Default: 5000.");
+pub(super) const DETAILED_STATS: OptionSpec =
+    OptionSpec::flag("show-detailed-stats", "Print a report after each reporting interval.");
+pub(super) const SOCKET_BUFFER_SIZE: OptionSpec = OptionSpec::optional(
+    "socket-buffer-size",
+    "BYTES",
+    "The size of the socket's receive buffer. Default: 2097152.",
+);
+pub(super) const TIMEOUT: OptionSpec = OptionSpec::optional(
+    "timeout",
+    "[MS]",
+    "Exit if no record arrives for this long. Default: 10000.",
+);
 
 /// The test to run.
 #[derive(Debug)]
@@ -142,6 +165,26 @@ impl Plan {
 /// # Errors
 /// When a file cannot be read.
 pub(super) fn properties(values: &Values, out: &mut dyn Write) -> Result<Properties> {
+    let mut properties = common_properties(values, "max.partition.fetch.bytes", out)?;
+    let reset = if values.has("from-latest") { "latest" } else { "earliest" };
+    let new_group = || format!("perf-consumer-{}", system::wall_ms() % 100_000);
+    properties.extend([
+        ("bootstrap.servers", values.last("bootstrap-server").unwrap_or_default().to_owned()),
+        ("group.id", values.last("group").map_or_else(new_group, str::to_owned)),
+        ("auto.offset.reset", reset.to_owned()),
+        ("check.crcs", "false".to_owned()),
+    ]);
+    properties.set_default("client.id", CLIENT_ID);
+    properties.set_default("allow.auto.create.topics", "true");
+    Ok(properties)
+}
+
+/// The properties for both kinds of consumer. `--fetch-size` sets `fetch_size_key`.
+pub(super) fn common_properties(
+    values: &Values,
+    fetch_size_key: &str,
+    out: &mut dyn Write,
+) -> Result<Properties> {
     if values.has("messages") {
         writeln!(out, "Warning: --messages is deprecated. Use --num-records instead.")?;
     }
@@ -157,18 +200,8 @@ pub(super) fn properties(values: &Values, out: &mut dyn Write) -> Result<Propert
     }
     let buffer_bytes = number(values, "socket-buffer-size")?.unwrap_or(2 << 20);
     let fetch_bytes = number(values, "fetch-size")?.unwrap_or(1 << 20);
-    let reset = if values.has("from-latest") { "latest" } else { "earliest" };
-    let new_group = || format!("perf-consumer-{}", system::wall_ms() % 100_000);
-    properties.extend([
-        ("bootstrap.servers", values.last("bootstrap-server").unwrap_or_default().to_owned()),
-        ("group.id", values.last("group").map_or_else(new_group, str::to_owned)),
-        ("receive.buffer.bytes", buffer_bytes.to_string()),
-        ("max.partition.fetch.bytes", fetch_bytes.to_string()),
-        ("auto.offset.reset", reset.to_owned()),
-        ("check.crcs", "false".to_owned()),
-    ]);
-    properties.set_default("client.id", CLIENT_ID);
-    properties.set_default("allow.auto.create.topics", "true");
+    properties.set("receive.buffer.bytes", buffer_bytes.to_string());
+    properties.set(fetch_size_key, fetch_bytes.to_string());
     Ok(properties)
 }
 

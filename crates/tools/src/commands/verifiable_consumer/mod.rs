@@ -6,6 +6,7 @@
 
 mod events;
 mod options;
+pub mod share;
 mod shutdown;
 
 use std::collections::BTreeMap;
@@ -62,22 +63,21 @@ async fn consume(plan: &Plan, properties: &Properties) -> Result<ExitCode> {
                 &Exception::from(error).with_class(),
             );
         }
-        match outcome {
-            Ok(()) => {}
-            Err(error) if error.is::<io::Error>() => return Err(error),
-            Err(error) => {
-                let what = "Error during processing, terminating consumer process:";
-                cluster::log_error(what, &cluster::exception_of(&error));
-            }
-        }
+        log_failure(outcome)?;
     }
-    print(&events::plain("shutdown_complete"))?;
-    let Some(signal) = shutdown.signal() else {
-        // Kafka's tool prints this whenever its process ends.
-        shutdown::print_requested()?;
-        return Ok(ExitCode::SUCCESS);
-    };
-    Ok(signal.exit_code().into())
+    shutdown.complete()
+}
+
+/// Logs the error that has ended the reading, unless it is one of the output.
+fn log_failure(outcome: Result<()>) -> Result<()> {
+    match outcome {
+        Err(error) if !error.is::<io::Error>() => {
+            let what = "Error during processing, terminating consumer process:";
+            cluster::log_error(what, &cluster::exception_of(&error));
+            Ok(())
+        }
+        outcome => outcome,
+    }
 }
 
 async fn connect(plan: &Plan, properties: &Properties) -> Result<Cluster> {

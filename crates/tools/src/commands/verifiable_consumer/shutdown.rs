@@ -6,6 +6,7 @@
 
 use std::io;
 use std::pin::pin;
+use std::process::ExitCode;
 use std::time::Duration;
 
 use terminal::signals::{OnHangup, Signals, StopSignal};
@@ -28,8 +29,15 @@ impl Shutdown {
         Ok(Self { signals, close_timeout, caught: None, deadline: None })
     }
 
-    pub(super) const fn signal(&self) -> Option<StopSignal> {
-        self.caught
+    /// Prints the last events, and returns the exit code.
+    pub(super) fn complete(self) -> anyhow::Result<ExitCode> {
+        print(&events::plain("shutdown_complete"))?;
+        let Some(signal) = self.caught else {
+            // Kafka's tools print this whenever their process ends.
+            print_requested()?;
+            return Ok(ExitCode::SUCCESS);
+        };
+        Ok(signal.exit_code().into())
     }
 
     /// Runs work until the first signal. Returns none if that has arrived.
@@ -65,6 +73,6 @@ impl Shutdown {
     }
 }
 
-pub(super) fn print_requested() -> io::Result<()> {
+fn print_requested() -> io::Result<()> {
     print(&events::plain("shutdown_requested"))
 }

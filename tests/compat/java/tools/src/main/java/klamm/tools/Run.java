@@ -30,6 +30,7 @@ final class Run {
     private static final long SECONDS_MAX = 90;
     private static final int TERMINATED = 143;
     private static final String CONSOLE_CONSUMER = "org.apache.kafka.tools.consumer.ConsoleConsumer";
+    private static final String CONSOLE_SHARE_CONSUMER = "org.apache.kafka.tools.consumer.ConsoleShareConsumer";
     private static final Map<String, String> CLASSES = Map.ofEntries(
         Map.entry("kafka-broker-api-versions", "org.apache.kafka.tools.BrokerApiVersionsCommand"),
         Map.entry("kafka-client-metrics", "org.apache.kafka.tools.ClientMetricsCommand"),
@@ -37,6 +38,7 @@ final class Run {
         Map.entry("kafka-configs", "org.apache.kafka.tools.ConfigCommand"),
         Map.entry("kafka-console-consumer", CONSOLE_CONSUMER),
         Map.entry("kafka-console-producer", "org.apache.kafka.tools.ConsoleProducer"),
+        Map.entry("kafka-console-share-consumer", CONSOLE_SHARE_CONSUMER),
         Map.entry("kafka-consumer-groups", "org.apache.kafka.tools.consumer.group.ConsumerGroupCommand"),
         Map.entry("kafka-consumer-perf-test", "org.apache.kafka.tools.ConsumerPerformance"),
         Map.entry("kafka-delete-records", "org.apache.kafka.tools.DeleteRecordsCommand"),
@@ -49,12 +51,16 @@ final class Run {
         Map.entry("kafka-metadata-quorum", "org.apache.kafka.tools.MetadataQuorumCommand"),
         Map.entry("kafka-producer-perf-test", "org.apache.kafka.tools.ProducerPerformance"),
         Map.entry("kafka-reassign-partitions", "org.apache.kafka.tools.reassign.ReassignPartitionsCommand"),
+        Map.entry("kafka-share-consumer-perf-test", "org.apache.kafka.tools.ShareConsumerPerformance"),
+        Map.entry("kafka-share-groups", "org.apache.kafka.tools.consumer.group.ShareGroupCommand"),
         Map.entry("kafka-topics", "org.apache.kafka.tools.TopicCommand"),
         Map.entry("kafka-transactions", "org.apache.kafka.tools.TransactionsCommand"),
         Map.entry("kafka-verifiable-consumer", "org.apache.kafka.tools.VerifiableConsumer"),
-        Map.entry("kafka-verifiable-producer", "org.apache.kafka.tools.VerifiableProducer"));
+        Map.entry("kafka-verifiable-producer", "org.apache.kafka.tools.VerifiableProducer"),
+        Map.entry("kafka-verifiable-share-consumer", "org.apache.kafka.tools.VerifiableShareConsumer"));
     /** They end the Java process themselves, and tell of the end when it ends. */
-    private static final Set<String> WITH_A_PROCESS = Set.of("kafka-verifiable-consumer", "kafka-verifiable-producer");
+    private static final Set<String> WITH_A_PROCESS =
+        Set.of("kafka-verifiable-consumer", "kafka-verifiable-producer", "kafka-verifiable-share-consumer");
     private static final InheritableThreadLocal<Run> MINE = new InheritableThreadLocal<>();
 
     private final InputStream input;
@@ -125,7 +131,7 @@ final class Run {
                 return;
             }
             Class<?> tool = Class.forName(CLASSES.get(words.get(0)));
-            if (tool.getName().equals(CONSOLE_CONSUMER)) {
+            if (Set.of(CONSOLE_CONSUMER, CONSOLE_SHARE_CONSUMER).contains(tool.getName())) {
                 // It counts for as long as its process lives.
                 Field count = tool.getDeclaredField("messageCount");
                 count.setAccessible(true);
