@@ -7,7 +7,8 @@
 //! ```
 //!
 //! `cores` simulates the pure cores of several brokers and controllers together, without the node
-//! around them, in milliseconds. `cluster::application` runs `klamm-streams` on whole nodes.
+//! around them, in milliseconds. `cluster::application` runs `klamm-streams` and share
+//! consumers on whole nodes.
 //!
 //! Invariants:
 //! - Everything derives from the seed; the same seed gives the same hash.
@@ -34,7 +35,8 @@ mod workload;
 mod world;
 
 pub use cluster::application::{
-    Host, StreamsCounters, StreamsOutcome, Testbed, run_streams, run_testbed,
+    Host, QueueCounters, StreamsCounters, StreamsOutcome, Testbed, run_queue, run_streams,
+    run_testbed,
 };
 pub use cluster::{run_cluster, run_cluster_with_failing_disks, run_cluster_with_latency};
 pub use cores::{CoresCounters, CoresOutcome, run_cores};

@@ -10,17 +10,18 @@
     reason = "the reports are for the person who started it"
 )]
 
-use sim::{Outcome, Violation};
+use sim::{Outcome, QueueCounters, StreamsCounters, Violation};
 use std::fmt::Display;
 use std::ops::{AddAssign, Range};
 use std::process::ExitCode;
 
 const USAGE: &str = "\
-usage: sim [--cluster | --disks | --latency | --streams | --cores] --seed N [--steps M] [--count K]
+usage: sim [SUBJECT] --seed N [--steps M] [--count K]
   --cluster  three brokers and three controllers instead of one node
   --disks    that cluster with volumes that decay, hang and are replaced
   --latency  that cluster without faults, with a round trip of 100 to 400 ms
   --streams  three instances of a klamm-streams application on that cluster
+  --queue    the workers of a share group on that cluster
   --cores    only the cores of several brokers and controllers
   --seed N   the first seed
   --steps M  faults in each run; 12 if not given; the cores have their own number
@@ -37,6 +38,7 @@ enum Subject {
     Disks,
     Latency,
     Streams,
+    Queue,
     Cores,
 }
 
@@ -61,7 +63,16 @@ fn main() -> ExitCode {
             run_clusters("--disks", sim::run_cluster_with_failing_disks, seeds, arguments.steps)
         }
         Subject::Latency => run_with_latency(seeds),
-        Subject::Streams => run_streams(seeds, &arguments),
+        Subject::Streams => run_application(
+            "--streams",
+            sim::run_streams,
+            StreamsCounters::too_few,
+            seeds,
+            &arguments,
+        ),
+        Subject::Queue => {
+            run_application("--queue", sim::run_queue, QueueCounters::too_few, seeds, &arguments)
+        }
         Subject::Cores => run_cores(seeds, arguments.count),
     }
 }
@@ -103,14 +114,19 @@ fn run_with_latency(seeds: Range<u64>) -> ExitCode {
     }
 }
 
-fn run_streams(seeds: Range<u64>, arguments: &Arguments) -> ExitCode {
-    let options = |seed| format!("--streams --seed {seed} --steps {}", arguments.steps);
-    let Some(total) = run_seeds(seeds, |seed| sim::run_streams(seed, arguments.steps), options)
-    else {
+fn run_application<C: Default + Display + AddAssign>(
+    option: &str,
+    run: fn(u64, u32) -> Outcome<C>,
+    too_few: fn(&C, u64) -> Vec<String>,
+    seeds: Range<u64>,
+    arguments: &Arguments,
+) -> ExitCode {
+    let options = |seed| format!("{option} --seed {seed} --steps {}", arguments.steps);
+    let Some(total) = run_seeds(seeds, |seed| run(seed, arguments.steps), options) else {
         return ExitCode::FAILURE;
     };
     match arguments.count >= GATE_RUNS_MIN && arguments.steps >= STEPS {
-        true => judge(&total.too_few(arguments.count)),
+        true => judge(&too_few(&total, arguments.count)),
         false => ExitCode::SUCCESS,
     }
 }
@@ -163,6 +179,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
         Some((first, rest)) if first == "--latency" => (Subject::Latency, rest),
         Some((first, rest)) if first == "--cores" => (Subject::Cores, rest),
         Some((first, rest)) if first == "--streams" => (Subject::Streams, rest),
+        Some((first, rest)) if first == "--queue" => (Subject::Queue, rest),
         _ => (Subject::Node, arguments),
     };
     let mut parsed = Arguments { subject, seed: 0, steps: STEPS, count: 1 };

@@ -1,4 +1,4 @@
-//! Whole `klamm-streams` applications: some seeds, and scripted faults. All time is virtual.
+//! Whole applications, most on `klamm-streams`: some seeds, and scripted faults in virtual time.
 
 use client::admin::{ElectionType, NewTopic, OffsetSpec};
 use client::{Record, TopicPartition};
@@ -27,6 +27,17 @@ fn output_and_state_match_the_model_after_faults() {
         total += outcome.counters;
     }
     assert!(total.results > 1_000 && total.crashes > 0 && total.broker_crashes > 0, "{total}");
+}
+
+#[test]
+fn a_share_group_finishes_each_job_and_no_confirmed_one_returns() {
+    let mut total = sim::QueueCounters::default();
+    for seed in [1, 2] {
+        let outcome = sim::run_queue(seed, 8);
+        expect_none(seed, outcome.violation);
+        total += outcome.counters;
+    }
+    assert!(total.confirmed > 200 && total.redelivered > 20, "{total}");
 }
 
 #[test]

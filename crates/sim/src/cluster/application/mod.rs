@@ -14,6 +14,7 @@ mod host;
 mod input;
 mod model;
 mod profile;
+mod queue;
 mod testbed;
 mod topology;
 
@@ -30,6 +31,7 @@ use topology::{OUTPUTS, PARTITION_COUNT};
 
 pub use counters::Counters as StreamsCounters;
 pub use host::Host;
+pub use queue::{Counters as QueueCounters, run_queue};
 pub use testbed::{Testbed, run_testbed};
 
 /// The longest time without faults until the application has caught up.

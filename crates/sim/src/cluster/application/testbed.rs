@@ -5,7 +5,9 @@ use crate::clients::library;
 use crate::cluster::{Cluster, recovery, run};
 use crate::simulation::Outcome;
 use client::admin::NewTopic;
-use client::{Admin, Consumer, ConsumerRecord, Producer, Properties, TopicPartition};
+use client::{
+    Admin, Consumer, ConsumerRecord, Producer, Properties, ShareConsumer, TopicPartition,
+};
 use std::time::Duration;
 use streams::{BoxError, Streams};
 use tokio::time::{sleep, timeout};
@@ -84,6 +86,16 @@ impl Testbed<'_> {
     /// An idempotent producer whose records never time out.
     pub fn producer(&self) -> client::Result<Producer> {
         Producer::builder(&self.client).delivery_timeout(RUN_MAX).max_block(RUN_MAX).build()
+    }
+
+    /// A member of a share group that locks at most `limit` records at once.
+    pub fn share_consumer(
+        &self,
+        group: &str,
+        topic: &str,
+        limit: usize,
+    ) -> client::Result<ShareConsumer> {
+        ShareConsumer::builder(&self.client).group_id(group).record_limit(limit).subscribe([topic])
     }
 
     /// A `read_committed` consumer at the start of these topics.
