@@ -34,6 +34,12 @@ pub(super) fn audit_bank(root: &Path) -> Result<()> {
     check(root, Server::Kafka, "bank", &[])
 }
 
+/// Watches the workers of the job queue, on Klamm and on Apache Kafka.
+pub(super) fn run_jobs(root: &Path) -> Result<()> {
+    check(root, Server::Klamm, "jobs", &[])?;
+    check(root, Server::Kafka, "jobs", &[])
+}
+
 /// Runs instances of the word count, also in one group with Java: `tests/compat/wordcount`.
 pub(super) fn count_words(root: &Path) -> Result<()> {
     check_example(root, "wordcount", "wordcount", &[])

@@ -1,0 +1,186 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
+import java.time.Duration;
+import java.util.ArrayList;
+import java.util.HashMap;
+import java.util.List;
+import java.util.Map;
+import java.util.Optional;
+import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
+import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
+import org.apache.kafka.clients.admin.NewTopic;
+import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.clients.producer.KafkaProducer;
+import org.apache.kafka.clients.producer.ProducerRecord;
+import org.apache.kafka.common.KafkaException;
+import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.serialization.LongDeserializer;
+import org.apache.kafka.common.serialization.LongSerializer;
+
+/**
+ * Workers BOOTSTRAP REPLICAS STOP_FILE: produces numbered jobs in transactions, some of them aborted, until the file
+ * exists, while a share group works on them. Prints the number of confirmed jobs as it grows, and exits with 1 if a
+ * job is lost, is delivered after its acceptance was confirmed, or was aborted.
+ */
+public final class Workers {
+    private static final String NAME = "jobs";
+    private static final int PARTITIONS = 3;
+    private static final int WORKERS = 4;
+    private static final int TRANSACTION_SIZE = 100;
+    private static final long ABORTED = -1;
+    /** A job with a multiple of this number always fails. */
+    private static final int POISON = 997;
+    /** A job with a multiple of this number fails at its first delivery. */
+    private static final int FLAKY = 53;
+
+    private final String bootstrap;
+    /** The jobs that were accepted, or delivered if they are poison. */
+    private final Set<Long> handled = ConcurrentHashMap.newKeySet();
+    /** The time of each job's confirmation, by System.nanoTime. */
+    private final Map<Long, Long> confirmed = new ConcurrentHashMap<>();
+    private volatile boolean isDone;
+
+    private Workers(String bootstrap) {
+        this.bootstrap = bootstrap;
+    }
+
+    public static void main(String[] arguments) throws Exception {
+        Thread.setDefaultUncaughtExceptionHandler((thread, failure) -> {
+            failure.printStackTrace();
+            Runtime.getRuntime().halt(1);
+        });
+        new Workers(arguments[0]).run(Short.parseShort(arguments[1]), Path.of(arguments[2]));
+    }
+
+    private void run(short replicas, Path stopFile) throws Exception {
+        try (Admin admin = Admin.create(config())) {
+            admin.createTopics(List.of(new NewTopic(NAME, PARTITIONS, replicas))).all().get();
+            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, NAME), List.of(
+                set("share.auto.offset.reset", "earliest"),
+                set("share.isolation.level", "read_committed"),
+                set("share.delivery.count.limit", "10")))).all().get();
+            List<Thread> threads = new ArrayList<>();
+            for (int worker = 0; worker < WORKERS; worker++) {
+                threads.add(new Thread(this::work));
+                threads.get(worker).start();
+            }
+            long count = produce(stopFile);
+            while (handled.size() < count && !hasNoLag(admin)) {
+                Thread.sleep(200);
+            }
+            check(handled.size() == count, handled.size() + " of " + count + " jobs were handled, and no lag is left");
+            while (!hasNoLag(admin)) {
+                Thread.sleep(200);
+            }
+            isDone = true;
+            for (Thread thread : threads) {
+                thread.join();
+            }
+            System.out.println(count + " jobs were handled");
+        }
+    }
+
+    /** Returns the number of committed jobs. */
+    private long produce(Path stopFile) throws InterruptedException {
+        Map<String, Object> config = config();
+        config.put("transactional.id", NAME);
+        config.put("max.block.ms", 200_000);
+        config.put("transaction.timeout.ms", 300_000);
+        long count = 0;
+        try (var producer = new KafkaProducer<>(config, new LongSerializer(), new LongSerializer())) {
+            producer.initTransactions();
+            for (int round = 0; !Files.exists(stopFile); round++) {
+                boolean isAborted = round % 5 == 3;
+                producer.beginTransaction();
+                for (int index = 0; index < TRANSACTION_SIZE; index++) {
+                    long job = isAborted ? ABORTED : count++;
+                    producer.send(new ProducerRecord<>(NAME, index % PARTITIONS, null, job));
+                }
+                producer.flush();
+                if (isAborted) {
+                    producer.abortTransaction();
+                } else {
+                    producer.commitTransaction();
+                }
+                System.out.println(confirmed.size());
+                Thread.sleep(100);
+            }
+        }
+        return count;
+    }
+
+    private void work() {
+        Map<String, Object> config = config();
+        config.put("group.id", NAME);
+        config.put("share.acknowledgement.mode", "explicit");
+        // Without prefetching, a record is acquired during the poll that returns it, or just before.
+        config.put("share.acquire.mode", "record_limit");
+        config.put("max.poll.records", 40);
+        try (var consumer = new KafkaShareConsumer<>(config, new LongDeserializer(), new LongDeserializer())) {
+            consumer.subscribe(List.of(NAME));
+            long previousPoll = System.nanoTime();
+            while (!isDone) {
+                long poll = System.nanoTime();
+                Map<Long, TopicPartition> accepted = new HashMap<>();
+                for (var record : consumer.poll(Duration.ofSeconds(1))) {
+                    long job = record.value();
+                    check(job != ABORTED, "an aborted job was delivered: " + record);
+                    check(confirmed.getOrDefault(job, poll) - previousPoll >= 0, "a confirmed job returned: " + record);
+                    boolean isFirst = record.deliveryCount().orElseThrow() == 1;
+                    if (job % POISON == 0 || job % FLAKY != 0 || !isFirst) {
+                        handled.add(job);
+                    }
+                    if (job % POISON == 0 || job % FLAKY == 0 && isFirst) {
+                        consumer.acknowledge(record, AcknowledgeType.RELEASE);
+                    } else {
+                        consumer.acknowledge(record);
+                        accepted.put(job, new TopicPartition(NAME, record.partition()));
+                    }
+                }
+                Map<TopicPartition, Optional<KafkaException>> results = new HashMap<>();
+                consumer.commitSync().forEach((partition, result) -> results.put(partition.topicPartition(), result));
+                accepted.forEach((job, partition) -> {
+                    if (Optional.empty().equals(results.get(partition))) {
+                        confirmed.putIfAbsent(job, System.nanoTime());
+                    }
+                });
+                previousPoll = poll;
+            }
+        }
+    }
+
+    private static boolean hasNoLag(Admin admin) throws InterruptedException {
+        try {
+            var offsets = admin.listShareGroupOffsets(Map.of(NAME, new ListShareGroupOffsetsSpec()))
+                .partitionsToOffsetInfo(NAME).get(30, TimeUnit.SECONDS);
+            return offsets.size() == PARTITIONS
+                && offsets.values().stream().allMatch(info -> info != null && info.lag().equals(Optional.of(0L)));
+        } catch (ExecutionException | TimeoutException failure) {
+            failure.printStackTrace();
+            return false;
+        }
+    }
+
+    private Map<String, Object> config() {
+        return new HashMap<>(Map.of("bootstrap.servers", bootstrap));
+    }
+
+    private static AlterConfigOp set(String key, String value) {
+        return new AlterConfigOp(new ConfigEntry(key, value), AlterConfigOp.OpType.SET);
+    }
+
+    private static void check(boolean holds, String failure) {
+        if (!holds) {
+            throw new AssertionError(failure);
+        }
+    }
+}
