@@ -20,8 +20,11 @@ use protocol::records::StoredBatches;
 use protocol::wire::Records;
 use replica::Acks;
 
-const KEYS: &str = "offsets.topic.num.partitions=1\nshare.coordinator.state.topic.num.partitions=1\n\
-     klamm.metrics.listener={address}:9404\n";
+const KEYS: &str = "\
+offsets.topic.num.partitions=1
+share.coordinator.state.topic.num.partitions=1
+klamm.metrics.listener={address}:9404
+";
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 
