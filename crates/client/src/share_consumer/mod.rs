@@ -6,7 +6,7 @@
 //! ```
 //!
 //! Invariants:
-//! - A record is accepted only by [`ShareRecord::accept`].
+//! - A record is accepted only when the application gives it [`Outcome::Accept`].
 //! - No fetch starts between a delivery and the next poll that finds no records, so at most one
 //!   response of each leader is buffered.
 
@@ -158,7 +158,7 @@ impl ShareConsumer {
 impl Shared {
     /// Hands records or an error to the application.
     fn deliver(&self, delivery: Result<Vec<ShareRecord>>) {
-        // One step for a poll, which would otherwise renew the demand that this delivery meets.
+        // Send under the lock, or a poll could find the queue empty and request another fetch.
         self.demand.send_if_modified(|demand| {
             demand.is_waiting = false;
             // Without a receiver, the records are dropped and so released.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use protocol::time::parse_duration;
 
-/// Where a share partition without a start offset starts.
+/// The initial position of a share partition that has no start offset.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum OffsetReset {
     Earliest,

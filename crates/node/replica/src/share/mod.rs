@@ -1,5 +1,5 @@
-//! A share partition (KIP-932): the records of one partition that one share group has in flight,
-//! at the leader of that partition.
+//! A share partition (KIP-932): a share group's in-flight records in a partition, tracked at the
+//! partition's leader.
 //!
 //! ```text
 //!              start                                              end
