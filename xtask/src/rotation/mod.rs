@@ -3,6 +3,7 @@
 //! Each check is a process of its own. A check that does not run gets a line that starts with
 //! `skipped: `, which `.ci/run` repeats in its summary.
 
+mod deadline;
 pub(crate) mod plan;
 pub(crate) mod table;
 
@@ -10,9 +11,11 @@ use std::env;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
+use std::time::Instant;
 
 use anyhow::{Context, Result, bail, ensure};
 
+use self::deadline::Deadline;
 use self::table::{Check, SLICES_MAX, Schedule};
 use crate::{stages, workspace};
 
@@ -21,22 +24,27 @@ const RECENT_SECONDS: u64 = 12 * 60 * 60;
 /// The exit code of `.ci/install` for a need that this machine cannot meet.
 const UNAVAILABLE: i32 = 77;
 
-/// `rotation [--slice N] [--list]`
+/// `rotation [--slice N] [--seconds N] [--list]`
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let commit = git(root, &["rev-parse", "HEAD"])?;
     let commit = commit.get(..8).and_then(|digits| u32::from_str_radix(digits, 16).ok());
     let commit = commit.context("read the commit id")?;
     let (mut slice, mut is_listing) = (plan::slice_of(commit), false);
+    let mut deadline = Deadline::NONE;
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--list" => is_listing = true,
+            "--seconds" => {
+                let seconds = arguments.next().and_then(|number| number.parse().ok());
+                deadline = Deadline::after(seconds.context("--seconds takes a number")?);
+            }
             "--slice" => {
                 let number = arguments.next().and_then(|number| number.parse().ok());
                 let number = number.filter(|number| (1..=SLICES_MAX).contains(number));
                 slice = number.with_context(|| format!("--slice takes 1 to {SLICES_MAX}"))?;
             }
-            _ => bail!("usage: cargo xtask rotation [--slice N] [--list]"),
+            _ => bail!("usage: cargo xtask rotation [--slice N] [--seconds N] [--list]"),
         }
     }
 
@@ -54,7 +62,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     }
     // The linters of `.ci/run` hold Cargo's lock while the checks run.
     workspace::built(root, "klamm")?;
-    run_checks(root, &plan.selected, true)
+    run_checks(root, &plan.selected, true, deadline)
 }
 
 /// `soak [--list | COMMAND]`
@@ -69,7 +77,7 @@ pub(crate) fn soak(root: &Path, arguments: &[String]) -> Result<()> {
     }
     selected.retain(|check| wanted.is_empty() || check.command == wanted);
     ensure!(!selected.is_empty(), "find soak test `{wanted}`: see `cargo xtask soak --list`");
-    run_checks(root, &selected, false)
+    run_checks(root, &selected, false, Deadline::NONE)
 }
 
 fn read_table(root: &Path) -> Result<String> {
@@ -97,12 +105,18 @@ fn git(root: &Path, arguments: &[&str]) -> Result<String> {
     Ok(String::from_utf8_lossy(&output).into_owned())
 }
 
-fn run_checks(root: &Path, checks: &[&Check<'_>], is_built: bool) -> Result<()> {
+fn run_checks(
+    root: &Path,
+    checks: &[&Check<'_>],
+    is_built: bool,
+    mut deadline: Deadline,
+) -> Result<()> {
+    let start = Instant::now();
     let mut available = Vec::new();
     for check in checks {
         match install(root, &check.needs)? {
             Some(reason) => println!("skipped: {}: {reason}", check.command),
-            None => available.push(check.command),
+            None => available.push(*check),
         }
     }
     // A build may have replaced this program, so `current_exe` may name a deleted file.
@@ -112,7 +126,15 @@ fn run_checks(root: &Path, checks: &[&Check<'_>], is_built: bool) -> Result<()> 
         check.args(command.split(' ')).envs(is_built.then_some((workspace::IS_BUILT, "true")));
         workspace::run(&mut check)
     };
-    stages::run_named(available.into_iter().map(|command| (command, move || work(command))))
+    // Lazy, so that each check is admitted when the previous one has ended.
+    let admitted = available.into_iter().filter(|check| {
+        let is_admitted = deadline.admit(check, start.elapsed().as_secs());
+        if !is_admitted {
+            println!("skipped: {}: it would not end in time on this machine", check.command);
+        }
+        is_admitted
+    });
+    stages::run_named(admitted.map(|check| (check.command, move || work(check.command))))
 }
 
 /// Returns the reason if this machine cannot meet one of the needs.

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - The plan depends only on the table, the commit id and the changed paths.
-//! - The checks that always run and those of the slice are never dropped. Those of changed folders
+//! - The checks that always run and those of the slice are always planned. Those of changed folders
 //!   fill the remaining time, in an order that differs between commits.
 
 use std::path::Path;
