@@ -1,12 +1,13 @@
 //! `klamm cluster start|stop|kill|add|status`: several nodes on this machine.
 
 use std::net::TcpListener;
+use std::process::Stdio;
 use std::sync::atomic::{AtomicU16, Ordering};
 
 use serde_json::Value;
 
 use super::stage::{Stage, ran};
-use crate::program::Ran;
+use crate::program::{Ran, lines};
 
 /// Ports of a cluster: nobody is given one of them who only asks for any port.
 const PORTS: std::ops::Range<u16> = 12_000..32_000;
@@ -116,21 +117,27 @@ fn brokers_are_restarted_one_by_one_as_soon_as_the_one_before_is_in_sync() {
     let throttled = "follower.replication.throttled.replicas=*";
     let create = "topics --create --topic t --replica-assignment 2:1 --config";
     on_second(&format!("{create} min.insync.replicas=1 --config {throttled}")).succeeded();
-    let rate = "--add-config follower.replication.throttled.rate=100000";
+    let rate = "--add-config follower.replication.throttled.rate=1";
     on_second(&format!("configs --alter --entity-type brokers --entity-name 1 {rate}")).succeeded();
-    // The first lacks records that take it some seconds to copy.
+    // The first lacks records that it cannot copy until the throttle is removed.
     klamm(&stage, "cluster kill 1").succeeded();
     let produce =
-        "producer-perf-test --topic t --num-records 300 --record-size 1000 --throughput -1";
+        "producer-perf-test --topic t --num-records 3000 --record-size 1000 --throughput -1";
     on_second(produce).succeeded();
     klamm(&stage, "cluster start 1").succeeded();
-    let restarted = klamm(&stage, "server restart");
-    assert_eq!(restarted.code, Some(0), "{restarted:?}");
-    let said: Vec<_> = restarted.out.lines().filter(|line| line.contains(" is ready: ")).collect();
-    assert_eq!(said.len(), 3, "{restarted:?}");
-    let waited = "node 1 is catching up: it is not in the ISR of 1 partition yet\nnode 1 has \
-        rejoined the ISR\n";
-    assert!(restarted.errors.starts_with(waited), "{}", restarted.errors);
+    let mut restart = stage.command("klamm", &["server", "restart"]);
+    let mut restart = restart.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    let errors = lines(restart.stderr.take().unwrap());
+    let waiting = "node 1 is catching up: it is not in the ISR of 1 partition yet";
+    assert_eq!(errors.recv().unwrap(), waiting);
+    on_second("configs --alter --topic t --delete-config follower.replication.throttled.replicas")
+        .succeeded();
+    let restarted = restart.wait_with_output().unwrap();
+    let errors = Vec::from_iter(errors.iter().filter(|line| line != waiting));
+    assert!(restarted.status.success(), "{errors:?}");
+    assert_eq!(errors[0], "node 1 has rejoined the ISR");
+    let said = String::from_utf8(restarted.stdout).unwrap();
+    assert_eq!(said.matches(" is ready: ").count(), 3, "{said}");
 
     // One that the cluster has removed is not ready.
     on_second("cluster unregister --id 1").succeeded();
