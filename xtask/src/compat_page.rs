@@ -40,9 +40,6 @@ and brokers of Kafka 4.3.1 work with Klamm too.
 - *Golden bytes* means that samples written by Kafka's own classes in each of these versions decode
   and re-encode to the same bytes (except for unknown tagged fields, which are skipped).
 
-The APIs that Klamm does not support yet belong to streams groups (keys 88, 89, and 93, which
-describes their topologies).
-
 ## Nodes and directories of Apache Kafka
 
 | | Kafka 4.3.1 | Kafka 4.4.0 |

@@ -40,7 +40,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   ci --full                the same, then the checks for macOS and of the libraries' API
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
-  rotation [--slice N] [--list]
+  rotation [--slice N] [--seconds N] [--list]
                            run the checks of .ci/checks.txt that this commit gets
   soak [--list | COMMAND]  run the checks that fit no slice, or one of them
   codegen [--check]        write the generated code from the message definitions
@@ -63,7 +63,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   bench [--rounds N] [--kafka-rounds N] [--stall-repeats N] [--only SCENARIO,...] [--quick]
         [--page] [--program PATH [--commit ID]] [--null PATH]
         [txn | cluster | rates | failover | tls | acls | client | streams | connect | zookeeper]
-        [console | growth | --slow-disk | --scale | --recovery | --build | --again]
+        [console | groups | growth | --slow-disk | --scale | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--all] [the same options]
                            measure beside another build of klamm, or for streams of load-streams;

@@ -17,11 +17,11 @@ type Result<T = ()> = std::result::Result<T, BoxError>;
 const EXACTLY_ONCE: (&str, &str) = ("processing.guarantee", "exactly_once_v2");
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Exactly-once with all faults and with only broker kills, and at-least-once.
+/// Exactly-once with all faults and with only broker kills, at-least-once, and a streams group.
 #[test]
 fn output_and_state_match_the_model_after_faults() {
     let mut total = StreamsCounters::default();
-    for seed in [2, 5, 6] {
+    for seed in [2, 5, 6, 8] {
         let outcome = sim::run_streams(seed, 8);
         expect_none(seed, outcome.violation);
         total += outcome.counters;
@@ -124,6 +124,71 @@ fn a_missing_output_topic_fails_the_instance_and_loses_nothing() {
         start(&mut host).await?;
         assert_eq!(output(&testbed).await?, ["a"]);
         host.stop().await
+    });
+}
+
+/// The former leader has the first count, and only its successor has the second.
+#[test]
+fn a_restoration_does_not_end_at_the_offset_of_a_former_leader() {
+    check(&["in", "out"], async |testbed| {
+        let application = || {
+            let app = Streams::new("app");
+            let counts = app.stream::<String, String>("in").group_by_key().count("counts");
+            counts.to_stream().flat_map_values(|count| count.map(|it| it.to_string())).to("out");
+            app
+        };
+        let mut first = testbed.host(1, &[EXACTLY_ONCE], application);
+        start(&mut first).await?;
+        send(&testbed, "in", &["a"]).await?;
+        assert_eq!(output(&testbed).await?, ["1"]);
+        let changelog = "app-counts-changelog";
+        let metadata = testbed.admin()?.cluster().refresh(&[changelog]).await?;
+        let leader = metadata.leader(changelog, 0).unwrap();
+        testbed.set_cut_off(leader, true);
+        sleep(10 * SECOND).await;
+        send(&testbed, "in", &["a"]).await?;
+        sleep(60 * SECOND).await;
+        first.stop().await?;
+        let server = metadata.node(leader).unwrap().address.to_string();
+        let properties = [EXACTLY_ONCE, ("bootstrap.servers", &server)];
+        let mut second = testbed.host(2, &properties, application);
+        second.start().await?;
+        sleep(20 * SECOND).await;
+        testbed.set_cut_off(leader, false);
+        send(&testbed, "in", &["a"]).await?;
+        sleep(60 * SECOND).await;
+        assert_eq!(output(&testbed).await?, ["1", "2", "3"]);
+        second.stop().await
+    });
+}
+
+#[test]
+fn a_streams_group_creates_topics_assigns_tasks_and_keeps_the_topology() {
+    check(&[], async |mut testbed| {
+        let properties = [("group.protocol", "streams"), EXACTLY_ONCE];
+        let [mut first, mut second] = [1, 2].map(|it| testbed.host(it, &properties, count));
+        first.start().await?;
+        sleep(20 * SECOND).await;
+        expect_failure(&first, "Source topics in are missing").await?;
+        testbed.create_topics(&[NewTopic::new("in", 2, 3)]).await?;
+        start(&mut first).await?;
+        start(&mut second).await?;
+        sleep(15 * SECOND).await;
+        for id in 1..=3 {
+            testbed.kill_broker(id);
+            sleep(5 * SECOND).await;
+            testbed.restart_brokers().await?;
+        }
+        let admin = testbed.admin()?;
+        let described = admin.describe_streams_topologies(&["app"]).await.remove("app").unwrap()?;
+        assert_eq!(described.group.state, "Stable");
+        let counts = described.tasks.values().map(|it| it.assigned.active.len());
+        assert_eq!(Vec::from_iter(counts), [1, 1]);
+        let subtopology = &described.topology.subtopologies["0"];
+        assert_eq!(subtopology.nodes.len(), 2);
+        assert!(subtopology.changelog_topics.contains_key("app-counts-changelog"));
+        first.stop().await?;
+        second.stop().await
     });
 }
 

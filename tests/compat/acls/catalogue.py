@@ -45,6 +45,7 @@ def requests(topic_ids):
         *metadata_requests(topics),
         *group_requests(),
         *share_requests(topic_ids[EXISTING[0]]),
+        *streams_requests(),
         *offset_requests(topics),
         *transaction_requests(topics),
         *broker_requests(),
@@ -154,6 +155,19 @@ def share_requests(topic_id):
     for verb in ("Initialize", "Read", "Write", "Delete"):
         yield Request(f"{verb}ShareGroupState", "", state)
     yield Request("ReadShareGroupStateSummary", "", state)
+
+
+def streams_requests():
+    """No streams group is created either."""
+    member = {"GroupId": "sales", "MemberId": "unknown"}
+    yield Request("StreamsGroupHeartbeat", "of a member", member | {"MemberEpoch": 5})
+    topology = {"Subtopologies": [{"SubtopologyId": "0", "SourceTopics": NAMES}]}
+    tasks = {f"{role}Tasks": [] for role in ("Active", "Standby", "Warmup")}
+    join = member | tasks | {"GroupId": "", "Topology": topology}
+    yield Request("StreamsGroupHeartbeat", "of no group", join)
+    # Without a rebalance timeout, it is refused after its authorization.
+    yield Request("StreamsGroupHeartbeat", "with topics", join | {"GroupId": "sales"})
+    yield Request("StreamsGroupDescribe", "", {"GroupIds": NAMES})
 
 
 def offset_requests(topics):

@@ -27,7 +27,8 @@ LOGIN_APIS = {"SaslHandshake", "SaslAuthenticate"}
 TOKEN_APIS = {f"{verb}DelegationToken" for verb in ("Create", "Renew", "Expire", "Describe")}
 # Kafka's controller advertises DescribeUserScramCredentials, but fails on every such request.
 EXEMPT_APIS = {
-    server.BROKER: LOGIN_APIS | TOKEN_APIS,
+    # Without a plugin, Kafka refuses this API before it authorizes a request.
+    server.BROKER: LOGIN_APIS | TOKEN_APIS | {"StreamsGroupTopologyDescriptionUpdate"},
     server.CONTROLLER: LOGIN_APIS | TOKEN_APIS | {"DescribeUserScramCredentials"},
 }
 

@@ -168,21 +168,20 @@ longTest("a partition is offline for a while", async (t) => {
   await updates.return();
 });
 
-if (fixture.server === "kafka") {
-  test("a streams group has its state and members, which prevent a reset", async (t) => {
-    const [group, topic] = ["streaming", "streamed"];
-    await create(t, topic, "1,2");
-    await act("commit", group, topic, [0, 0]);
-    await eventually(async () => {
-      await act("join_streams_group", group, topic);
-      const members = await api.request(`group?id=${group}&tab=members`);
-      assert.deepEqual([members.group.type, members.rows[0].partitionCount], ["Streams", 2]);
-      assert.equal((await api.request(`groups?filter=${group}`)).rows[0].memberCount, 1);
-    });
-    const reset = await api.plan({ kind: "resetOffsets", group, topic, target: "latest" });
-    assert.match(reset.error, /has members/);
+test("a streams group has its state and members, which prevent a reset", async (t) => {
+  const [group, topic] = ["streaming", "streamed"];
+  await create(t, topic, "1,2");
+  await act("commit", group, topic, [0, 0]);
+  await eventually(async () => {
+    await act("join_streams_group", group, topic);
+    const members = await api.request(`group?id=${group}&tab=members`);
+    assert.deepEqual([members.group.type, members.rows[0].partitionCount], ["Streams", 2]);
+    assert.deepEqual(members.group.topology[0].nodes[0].details, [topic]);
+    assert.equal((await api.request(`groups?filter=${group}`)).rows[0].memberCount, 1);
   });
-}
+  const reset = await api.plan({ kind: "resetOffsets", group, topic, target: "latest" });
+  assert.match(reset.error, /has members/);
+});
 
 /** Creates a topic until the end of the test. */
 function create(t, topic, assignment) {

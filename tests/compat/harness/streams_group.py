@@ -1,7 +1,9 @@
 """The Java and Rust instances of a Streams application, and their group as the brokers see it."""
 
+import json
 import time
 from contextlib import ExitStack
+from typing import NamedTuple
 
 from confluent_kafka import (
     Consumer,
@@ -21,6 +23,11 @@ from waiting import SECONDS_MAX, Failure, NotYet, until
 BROKER = {
     "group.initial.rebalance.delay.ms": 0,
     "group.min.session.timeout.ms": 1000,
+    "group.streams.initial.rebalance.delay.ms": 0,
+    "group.streams.min.heartbeat.interval.ms": 500,
+    "group.streams.heartbeat.interval.ms": 500,
+    "group.streams.min.session.timeout.ms": 6000,
+    "group.streams.session.timeout.ms": 6000,
     # The open transaction of a killed instance is aborted soon after its timeout.
     "transaction.abort.timed.out.transaction.cleanup.interval.ms": 500,
     "offsets.topic.num.partitions": 1,
@@ -29,6 +36,14 @@ BROKER = {
 # A request to a killed broker only ends by its timeout.
 REQUEST_SECONDS = 1.5
 REQUEST = {"request_timeout": REQUEST_SECONDS}
+STREAMS_PROTOCOL = {"group.protocol": "streams"}
+
+
+class Member(NamedTuple):
+    member_id: str
+    client_id: str
+    # The input partitions of its active tasks.
+    partitions: set
 
 
 class StreamsGroup(ExitStack):
@@ -110,13 +125,42 @@ class StreamsGroup(ExitStack):
 
     def members(self):
         """The member of each running instance by name, if the group is stable and has no others."""
-        group = self.admin.describe_consumer_groups([self.id], **REQUEST)[self.id].result()
+        is_stable, members = self._describe()
         # A member's client id starts with the `client.id` of its instance.
-        names = [member.client_id.partition("-")[0] for member in group.members]
-        expected = sorted(instance.name for instance in self.running())
-        if group.state != ConsumerGroupState.STABLE or sorted(names) != expected:
-            raise NotYet(f"the group is in state {group.state} with {names}")
-        return dict(zip(names, group.members, strict=True))
+        names = [member.client_id.partition("-")[0] for member in members]
+        if not is_stable or sorted(names) != sorted(instance.name for instance in self.running()):
+            raise NotYet(f"the group is {'stable' if is_stable else 'unstable'} with {names}")
+        return dict(zip(names, members, strict=True))
+
+    def tool(self, *arguments):
+        """The rows that `streams-groups` prints for this group."""
+        text = self.cluster.tool("streams-groups", "--group", self.id, "--output=json", *arguments)
+        return [json.loads(line) for line in text.splitlines()]
+
+    def _describe(self):
+        """Whether the group is stable, and its members."""
+        if self.properties.get("group.protocol") == "streams":
+            try:
+                rows = self.tool("--describe", "--members")
+            except Failure as failure:
+                raise NotYet(str(failure)) from failure
+            return self.tool("--describe", "--state")[0]["state"] == "Stable", [
+                Member(
+                    row["memberId"],
+                    row["clientId"],
+                    {(each["topic"], each["partition"]) for each in row["assignment"]},
+                )
+                for row in rows
+            ]
+        group = self.admin.describe_consumer_groups([self.id], **REQUEST)[self.id].result()
+        return group.state == ConsumerGroupState.STABLE, [
+            Member(
+                member.member_id,
+                member.client_id,
+                {(each.topic, each.partition) for each in member.assignment.topic_partitions},
+            )
+            for member in group.members
+        ]
 
     def committed(self, partitions):
         """The committed offset of each partition, or 0."""
@@ -140,11 +184,6 @@ class StreamsGroup(ExitStack):
         level = IsolationLevel.READ_UNCOMMITTED
         listed = self.admin.list_offsets(latest, isolation_level=level, **REQUEST)
         return {(each.topic, each.partition): end.result().offset for each, end in listed.items()}
-
-
-def assigned(member):
-    """The input partitions of a member's active tasks."""
-    return {(each.topic, each.partition) for each in member.assignment.topic_partitions}
 
 
 def stop_cleanly(instance):

@@ -105,7 +105,6 @@ class Codec:
         if kind in FORMATS:
             return struct.pack(FORMATS[kind], value)
         if kind in self.structs:
-            # The only struct of these requests that may be null is a cursor, which always is.
             return b"\xff" if value is None else self._encode_struct(kind, value)
         if kind == "string" and value is not None:
             value = value.encode()
@@ -121,6 +120,10 @@ class Codec:
         plain, tagged = [], []
         for field in self.structs[kind]:
             data = self.encode(field.type, values.get(field.name, field.default))
+            # A struct that may be null starts with a byte that says whether it is.
+            is_nullable = field.type in self.structs and field.default is None
+            if is_nullable and values.get(field.name) is not None:
+                data = b"\x01" + data
             if field.tag is None:
                 plain.append(data)
             elif field.name in values:

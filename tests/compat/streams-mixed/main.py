@@ -1,6 +1,7 @@
 """Java and Rust instances in one group, with exactly-once:
 
     main.py KLAMM SCRATCH PURCHASES migration
+    main.py KLAMM SCRATCH PURCHASES streams-group
     main.py KLAMM SCRATCH PURCHASES kills COUNT [SEED]
 
 PURCHASES is the program of purchases.rs. The record cache is off, so every update is a result, and
@@ -15,9 +16,10 @@ from pathlib import Path
 
 import java_streams
 import kills
+import operator_steps
 from cluster import Cluster
 from shop import ExtendedShop, Shop
-from streams_group import BROKER
+from streams_group import BROKER, STREAMS_PROTOCOL
 from waiting import Failure
 
 
@@ -31,6 +33,28 @@ def migrate(klamm, scratch, program):
             step()
             report_work(shop)
         return shop.finish()
+
+
+def in_streams_group(klamm, scratch, program):
+    """A classic application changes to `group.protocol=streams`, and is inspected and deleted."""
+    with (
+        Cluster(klamm, scratch, 1, BROKER) as cluster,
+        ExtendedShop(cluster, scratch, program, {}) as shop,
+    ):
+        shop.start_input(seed=1)
+        classic = shop.rust("classic")
+        report_work(shop)
+        classic.stop()
+        shop.properties |= STREAMS_PROTOCOL
+        java = shop.java("java")
+        report_work(shop)
+        for step in (lambda: shop.rust("rust"), java.kill, java.start):
+            step()
+            report_work(shop)
+        operator_steps.check_running(shop)
+        total = shop.finish()
+        operator_steps.check_stopped(shop)
+        return total
 
 
 def report_work(shop):
@@ -54,7 +78,7 @@ def kill(klamm, scratch, program, count, seed=None):
 
 def main():
     klamm, scratch, program, name, *arguments = sys.argv[1:]
-    scenario = {"migration": migrate, "kills": kill}[name]
+    scenario = {"migration": migrate, "streams-group": in_streams_group, "kills": kill}[name]
     java_streams.build()
     start = time.monotonic()
     total = scenario(klamm, Path(scratch).resolve(), program, *arguments)

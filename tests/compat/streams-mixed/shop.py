@@ -5,7 +5,7 @@ from collections import Counter
 import java_streams
 from customers import PROPERTIES, Customers, by_country, check_counts, check_purchases
 from orders import Orders
-from streams_group import StreamsGroup, assigned
+from streams_group import StreamsGroup
 from topics import read
 from waiting import Failure, NotYet
 
@@ -89,10 +89,10 @@ class Shop(StreamsGroup):
 
     def _assignment(self):
         members = self.members()
-        owned = [assigned(member) for member in members.values()]
+        owned = [member.partitions for member in members.values()]
         if not all(owned) or set().union(*owned) != self.partitions:
             raise NotYet(f"{list(members)} have the partitions {owned}")
-        return {name: (member.member_id, assigned(member)) for name, member in members.items()}
+        return {name: (member.member_id, member.partitions) for name, member in members.items()}
 
 
 class ExtendedShop(Shop):

@@ -1,6 +1,6 @@
 """The four clients of the smoke test, and its driver."""
 
-from streams_group import StreamsGroup, assigned
+from streams_group import StreamsGroup
 
 PARTITIONS = 4
 CLIENT = {
@@ -13,8 +13,8 @@ CLIENT = {
 
 
 class Clients(StreamsGroup):
-    def __init__(self, cluster, folder, guarantee):
-        super().__init__(cluster, folder, "SmokeTest", CLIENT | {"processing.guarantee": guarantee})
+    def __init__(self, cluster, folder, properties):
+        super().__init__(cluster, folder, "SmokeTest", CLIENT | properties)
 
     def start_all(self, program, topics):
         """Starts the clients, and waits until they form a group."""
@@ -43,7 +43,7 @@ class Clients(StreamsGroup):
         before = {}
 
         def has_advanced():
-            owned = assigned(self.members()[client.name])
+            owned = self.members()[client.name].partitions
             now = self.committed(owned) if owned else {}
             return any(offset > before.setdefault(each, offset) for each, offset in now.items())
 

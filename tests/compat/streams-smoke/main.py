@@ -1,7 +1,8 @@
-"""The smoke test of Kafka Streams in a mixed group: main.py KLAMM SCRATCH CLIENT [GUARANTEE]...
+"""The smoke test of Kafka Streams in a mixed group: main.py KLAMM SCRATCH CLIENT [VARIANT]...
 
 CLIENT is the program of client.rs. Apache Kafka's driver writes the input and verifies the results,
-while two Java and two Rust clients are killed and restarted in turn.
+while two Java and two Rust clients are killed and restarted in turn. In a streams group, so are three
+nodes.
 """
 
 import itertools
@@ -12,10 +13,15 @@ from pathlib import Path
 import java_streams
 from clients import Clients
 from cluster import Cluster
-from streams_group import BROKER
+from streams_group import BROKER, STREAMS_PROTOCOL
 from waiting import Failure, until
 
-GUARANTEES = ["exactly_once_v2", "at_least_once"]
+EXACTLY_ONCE = {"processing.guarantee": "exactly_once_v2"}
+VARIANTS = {
+    "exactly_once_v2": EXACTLY_ONCE,
+    "at_least_once": {"processing.guarantee": "at_least_once"},
+    "streams_group": EXACTLY_ONCE | STREAMS_PROTOCOL,
+}
 DAY_SECONDS = 24 * 3600
 INPUT_SECONDS_MAX = 400
 # The driver waits up to 10 minutes for open transactions, and up to 6 for the results.
@@ -34,7 +40,7 @@ def has_written_input(driver):
     return False
 
 
-def kill_in_turn(clients, driver):
+def kill_in_turn(clients, driver, node_count):
     """Kills every client, and more until the input ends. Returns the kills during the input."""
     kills = 0
     for turn, victim in enumerate(itertools.cycle(clients.instances)):
@@ -44,6 +50,11 @@ def kill_in_turn(clients, driver):
             break
         kills += not is_input_over
         clients.crash(victim)
+        if node_count > 1:
+            node = turn % node_count + 1
+            clients.cluster.kill(node)
+            clients.await_commit(victim, lambda: has_written_input(driver))
+            clients.cluster.start(node)
     return kills
 
 
@@ -70,20 +81,21 @@ def main():
     java_streams.build()
     java_streams.compare_topologies(["Smoke"], [program])
     topics = java_streams.printed_by("Smoke", "topics").split()
-    for guarantee in sys.argv[4:] or GUARANTEES:
-        folder = scratch / guarantee
+    for variant in sys.argv[4:] or VARIANTS:
+        folder = scratch / variant
         folder.mkdir()
+        node_count = 3 if "group.protocol" in VARIANTS[variant] else 1
         with (
-            Cluster(klamm, folder, 1, BROKER) as cluster,
-            Clients(cluster, folder, guarantee) as clients,
+            Cluster(klamm, folder, node_count, BROKER) as cluster,
+            Clients(cluster, folder, VARIANTS[variant]) as clients,
         ):
             clients.start_all(program, topics)
             until("midnight has passed", is_far_from_midnight, 2 * INPUT_SECONDS_MAX)
             driver = clients.start_driver()
-            kills = kill_in_turn(clients, driver)
-            result = verdict(driver, guarantee)
+            kills = kill_in_turn(clients, driver, node_count)
+            result = verdict(driver, VARIANTS[variant]["processing.guarantee"])
             clients.check()
-        print(f"streams smoke, {guarantee}: {result}; {kills} kills during the input", flush=True)
+        print(f"streams smoke, {variant}: {result}; {kills} kills during the input", flush=True)
 
 
 if __name__ == "__main__":

@@ -6,7 +6,7 @@ from confluent_kafka import TopicPartition
 from confluent_kafka.admin import OffsetSpec
 
 from process import Process
-from streams_group import StreamsGroup, assigned
+from streams_group import StreamsGroup
 from waiting import NotYet, until
 from words import PARTITIONS, Counts, Lines
 
@@ -61,7 +61,7 @@ class Application(StreamsGroup):
 
     def _is_shared_by(self, names):
         tasks = {
-            name: [index for topic, index in assigned(member) if topic == REPARTITION_TOPIC]
+            name: [index for topic, index in member.partitions if topic == REPARTITION_TOPIC]
             for name, member in self.members().items()
         }
         is_complete = sorted(sum(tasks.values(), [])) == list(range(PARTITIONS))

@@ -50,7 +50,7 @@ use machine::Ticks;
 use meter::Meter;
 use options::{Chosen, Options, Size};
 use results::{Measurement, NO_COMMIT, Results};
-use scripts::{CONNECT, CONSOLE, ZOOKEEPER};
+use scripts::{CONNECT, CONSOLE, GROUPS, ZOOKEEPER};
 use servers::Server;
 
 const RESULTS: &str = "docs/performance/results.tsv";
@@ -273,6 +273,11 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         }
         Chosen::Console => {
             let visit = |bench: &Bench, it, keep: Keep| CONSOLE.visit(bench, None, it, keep);
+            bench.rounds(options, visit, record)?;
+        }
+        Chosen::Groups => {
+            let load = workspace::built_for_release(root, "load-groups")?;
+            let visit = |bench: &Bench, it, keep: Keep| GROUPS.visit(bench, Some(&load), it, keep);
             bench.rounds(options, visit, record)?;
         }
         Chosen::ZooKeeper => {

@@ -42,6 +42,8 @@ pub(super) enum Chosen {
     Connect,
     /// The web console in Chromium.
     Console,
+    /// Share groups and streams groups, in rounds.
+    Groups,
     /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
     ZooKeeper,
     /// A clean release build.
@@ -205,6 +207,7 @@ impl Options {
                 "streams" => options.choose(Chosen::Streams)?,
                 "connect" => options.choose(Chosen::Connect)?,
                 "console" => options.choose(Chosen::Console)?,
+                "groups" => options.choose(Chosen::Groups)?,
                 "zookeeper" => options.choose(Chosen::ZooKeeper)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
@@ -245,6 +248,7 @@ impl Options {
                 | Chosen::Connect
                 | Chosen::Console
                 | Chosen::Failover
+                | Chosen::Groups
                 | Chosen::Growth
                 | Chosen::Rates
                 | Chosen::Streams
@@ -253,8 +257,8 @@ impl Options {
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for acls, cluster, connect, console, failover, growth, rates, \
-             streams, txn and zookeeper"
+            "read --only: it is for acls, cluster, connect, console, failover, groups, growth, \
+             rates, streams, txn and zookeeper"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
@@ -307,8 +311,8 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, failover, tls, acls, client, streams, \
-             connect, console, zookeeper, growth, --recovery, --slow-disk, --scale, --build, \
-             --again"
+             connect, console, zookeeper, groups, growth, --recovery, --slow-disk, --scale, \
+             --build, --again"
         );
         self.chosen = chosen;
         Ok(())

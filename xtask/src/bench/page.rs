@@ -26,6 +26,7 @@ const PAGES: &[&str] = &[
     "docs/performance/broker.md",
     "docs/performance/cluster.md",
     "docs/performance/growth.md",
+    "docs/performance/groups.md",
     "docs/performance/client.md",
     "docs/performance/streams.md",
     "docs/performance/connect.md",

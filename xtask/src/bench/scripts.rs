@@ -1,5 +1,5 @@
-//! `cargo xtask bench connect`, `console` and `zookeeper`. In the results, the server `kafka`
-//! stands for Java's Connect worker or for Apache ZooKeeper.
+//! `cargo xtask bench connect`, `console`, `groups` and `zookeeper`. In the results, the server
+//! `kafka` may stand for Java's Connect worker or for Apache ZooKeeper.
 //!
 //! The scenarios are in `benches/NAME/main.py`, which starts its processes with the harness of
 //! `tests/compat` and prints a JSON object of figures.
@@ -54,6 +54,19 @@ pub(super) const CONSOLE: Script = Script {
     ],
 };
 
+pub(super) const GROUPS: Script = Script {
+    name: "groups",
+    scenarios: &[
+        ("batches", &["cpu_us", "per_s"]),
+        ("single", &["cpu_us", "per_s"]),
+        ("latency", &["p50_ms", "p99_ms"]),
+        ("backlog", &["per_s", "ideal_percent"]),
+        ("failover", &["max_ms"]),
+        ("idle", &["cpu_percent", "kib"]),
+        ("streams", &["cpu_ms", "settle_s"]),
+    ],
+};
+
 pub(super) const ZOOKEEPER: Script = Script {
     name: "zookeeper",
     scenarios: &[
@@ -84,6 +97,7 @@ impl Script {
         for (name, measures) in self.scenarios.iter().filter(|it| bench.is_chosen(it.0)) {
             let folder = bench.fresh_folder()?;
             let mut command = Command::new(bench.root.join("tests/compat/harness/run"));
+            command.envs((self.name == GROUPS.name).then_some(("KAFKA_VERSION", "4.4.0")));
             command.arg(format!("../../benches/{}", self.name));
             command.arg(bench.program(build).path()).arg(&folder);
             command.args([product.name(), name]);

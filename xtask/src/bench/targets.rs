@@ -327,6 +327,33 @@ pub(super) const TARGETS: &[Target] = &[
     ("Connect: a Java connector takes at most 1.1 times its CPU in Java's worker", |it| {
         at_most_kafkas(it, "connect-java", "cpu_us", 1.1)
     }),
+    ("share groups: a third of the CPU per record", |it| {
+        at_most_kafkas(it, "groups-batches", "cpu_us", 1.0 / 3.0)
+    }),
+    ("share groups: three times the rate with one record per fetch", |it| {
+        at_least_kafkas(it, "groups-single", "per_s", 3.0)
+    }),
+    ("share groups: half the p99 at 2,000 records/s", |it| {
+        at_most_kafkas(it, "groups-latency", "p99_ms", 0.5)
+    }),
+    ("share groups: 100 workers reach 80 % of the ideal rate", |it| {
+        Some(it.summary("groups-backlog", OURS, "ideal_percent")?.median >= 80.0)
+    }),
+    ("share groups: a kill pauses deliveries for at most 1 s", |it| {
+        at_most(it, "groups-failover", "max_ms", 1000.0)
+    }),
+    ("share groups: 10,000 idle share partitions take at most 1 % of a core", |it| {
+        at_most(it, "groups-idle", "cpu_percent", IDLE_CPU_PERCENT_MAX)
+    }),
+    ("share groups: an idle share partition takes at most 2 KiB", |it| {
+        at_most(it, "groups-idle", "kib", 2.0)
+    }),
+    ("streams groups: 500 members settle with a third of the CPU", |it| {
+        at_most_kafkas(it, "groups-streams", "cpu_ms", 1.0 / 3.0)
+    }),
+    ("streams groups: 500 members settle no later", |it| {
+        at_most_kafkas(it, "groups-streams", "settle_s", 1.0)
+    }),
     ("ZooKeeper: a third of the CPU per read", |it| {
         at_most_kafkas(it, "zookeeper-read", "cpu_us", 1.0 / 3.0)
     }),

@@ -17,7 +17,7 @@ use super::nodes::Nodes;
 use crate::own_process::{OwnProcess, last_lines};
 use crate::workspace;
 
-const FOLDER: &str = "tests/chaos";
+pub(super) const FOLDER: &str = "tests/chaos";
 const LOOK_AGAIN: Duration = Duration::from_millis(50);
 
 /// The listener of the brokers that clients connect to.
@@ -104,28 +104,37 @@ impl Client {
     pub(super) fn finish(mut self, within: Duration) -> Result<()> {
         let name = self.name.clone();
         self.stop_writing()?;
-        let deadline = Instant::now() + within;
-        let status = loop {
-            if let Some(status) = self.process.try_wait()? {
-                break status;
-            }
-            let has_time = Instant::now() < deadline;
-            ensure!(
-                has_time,
-                "end client {name}: still running after {} s\n{}",
-                within.as_secs(),
-                last_lines(&self.complaints)
-            );
-            thread::sleep(LOOK_AGAIN);
-        };
+        wait_for_success(&mut self.process, &name, &self.complaints, within)?;
         match self.reader.take().map(JoinHandle::join) {
-            Some(Ok(read)) => read.with_context(|| format!("read from client {name}"))?,
+            Some(Ok(read)) => read.with_context(|| format!("read from client {name}")),
             _ => bail!("read from client {name}: the reader has panicked"),
         }
-        let complaints = last_lines(&self.complaints);
-        ensure!(status.success(), "client {name}: {status}\n{complaints}");
-        Ok(())
     }
+}
+
+/// Fails with the last lines of `complaints` if the client is late or does not succeed.
+pub(super) fn wait_for_success(
+    process: &mut OwnProcess,
+    name: &str,
+    complaints: &Path,
+    within: Duration,
+) -> Result<()> {
+    let deadline = Instant::now() + within;
+    let status = loop {
+        if let Some(status) = process.try_wait()? {
+            break status;
+        }
+        let has_time = Instant::now() < deadline;
+        ensure!(
+            has_time,
+            "end client {name}: still running after {} s\n{}",
+            within.as_secs(),
+            last_lines(complaints)
+        );
+        thread::sleep(LOOK_AGAIN);
+    };
+    ensure!(status.success(), "client {name}: {status}\n{}", last_lines(complaints));
+    Ok(())
 }
 
 /// In UTC, as the nodes and the clients log it.

@@ -18,6 +18,7 @@ mod nodes;
 mod options;
 mod pauses;
 mod proxy;
+mod queue;
 mod run;
 mod secure;
 mod storm;
@@ -56,7 +57,12 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
         None => workspace::built(root, "klamm")?,
     };
     if !network::is_inside()? {
-        for client in &options.clients {
+        for client in options
+            .clients
+            .iter()
+            .map(String::as_str)
+            .chain(options.has_queue.then_some(queue::NAME))
+        {
             clients::prepare(root, client)?;
         }
     }

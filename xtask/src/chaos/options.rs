@@ -20,6 +20,8 @@ pub(super) struct Options {
     pub(super) has_disk_faults: bool,
     /// Clients and nodes connect with SASL_SSL.
     pub(super) is_secure: bool,
+    /// Adds a share group.
+    pub(super) has_queue: bool,
     pub(super) faults: usize,
     /// Decides which faults there are, and in which order. None: another one each time.
     pub(super) seed: Option<u64>,
@@ -50,6 +52,7 @@ impl Options {
                 "--network" => options.is_network = true,
                 "--disks" => options.has_disk_faults = true,
                 "--secure" => options.is_secure = true,
+                "--queue" => options.has_queue = true,
                 "--faults" => options.faults = number(word, value()?)?,
                 "--seed" => options.seed = Some(number(word, value()?)?),
                 "--client" => options.clients.push(client(value()?)?),
@@ -77,6 +80,7 @@ impl Options {
             !options.is_secure || !(options.is_cut || options.is_network),
             "--secure goes with neither --cut nor --network"
         );
+        ensure!(!options.has_queue || !options.is_secure, "--queue excludes --secure");
         if options.clients.is_empty() {
             options.clients = CLIENTS.map(str::to_owned).into();
         }

@@ -15,6 +15,7 @@ use super::journal::Journal;
 use super::logs::{Logs, OFFSETS_TOPIC};
 use super::nodes::Nodes;
 use super::options::Options;
+use super::queue::Queue;
 use super::watch::Watch;
 
 pub(super) const TOPIC: &str = "chaos";
@@ -36,6 +37,7 @@ pub(super) struct Run<N> {
     partitions: usize,
     clients: Vec<Client>,
     idle_topic: Option<IdleTopic>,
+    queue: Option<Queue>,
 }
 
 impl<N: Nodes> Run<N> {
@@ -63,6 +65,8 @@ impl<N: Nodes> Run<N> {
         let watch = Watch::start(brokers.collect());
         let journal = Arc::new(Journal::new(names));
         let target = Target { listener, topic: TOPIC, partitions: replicas.len() };
+        let queue = || Queue::start(root, &listener.bootstrap, options.replicas, folder);
+        let queue = options.has_queue.then(queue).transpose()?;
         let clients = names.iter();
         let clients = clients.map(|name| Client::start(root, name, &target, folder, &journal));
         let clients = clients.collect::<Result<Vec<_>>>()?;
@@ -77,6 +81,7 @@ impl<N: Nodes> Run<N> {
             partitions: replicas.len(),
             clients,
             idle_topic,
+            queue,
         })
     }
 
@@ -100,6 +105,9 @@ impl<N: Nodes> Run<N> {
         let within = WITHIN + self.begin.elapsed() / 10;
         for client in self.clients.drain(..) {
             expect("clients go on", client.finish(within));
+        }
+        if let Some(queue) = self.queue.take() {
+            expect("a share group finishes every job once", queue.finish(within));
         }
         expect("replicas get every record", self.watch.wait_for_same_ends(WITHIN));
         if let Some(idle_topic) = &self.idle_topic {

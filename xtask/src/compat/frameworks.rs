@@ -41,6 +41,11 @@ pub(super) fn streams_migration(root: &Path) -> Result<()> {
     check_example(root, "streams-mixed", "purchases", &["migration"])
 }
 
+/// Java and Rust instances in a streams group, and the tools for it.
+pub(super) fn streams_group(root: &Path) -> Result<()> {
+    check_example(root, "streams-mixed", "purchases", &["streams-group"])
+}
+
 /// Kills of Java instances, Rust instances and brokers, with exactly-once.
 pub(super) fn streams_kills(root: &Path) -> Result<()> {
     check_example(root, "streams-mixed", "purchases", &["kills", "100"])

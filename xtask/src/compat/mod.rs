@@ -53,12 +53,19 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "clients", work: clients::compare },
     Stage { name: "transactions", work: transactions::copy },
     Stage { name: "shares", work: |root| run_python(root, "shares", &["klamm", "klamm"]) },
+    Stage {
+        name: "share-clients",
+        work: |root| {
+            workspace::run(python_check(root, "share-clients")?.env("KAFKA_VERSION", "4.4.0"))
+        },
+    },
     Stage { name: "recovery", work: |root| run_python(root, "recovery", &[]) },
     Stage { name: "connect", work: frameworks::connect },
     Stage { name: "streams", work: frameworks::streams },
     Stage { name: "streams-random", work: random_topologies::compare },
     Stage { name: "wordcount", work: examples::count_words },
     Stage { name: "streams-migration", work: frameworks::streams_migration },
+    Stage { name: "streams-group", work: frameworks::streams_group },
     Stage { name: "streams-bad-input", work: frameworks::streams_bad_input },
     Stage { name: "sasl", work: security::sasl },
     Stage { name: "kerberos", work: security::kerberos },

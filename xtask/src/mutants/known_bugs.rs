@@ -68,6 +68,8 @@ const LOST_FILES: Tests = Tests { program: "broker", filter: "lost_files::" };
 const AWAY: Tests = Tests { program: "broker", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
+const WINDOWS: Tests = Tests { program: "replica", filter: "share::" };
+const SHARE_STATE: Tests = Tests { program: "share_state", filter: "" };
 pub(super) const TRANSACTION_PATH: Tests = Tests { program: "transaction_path", filter: "" };
 
 pub(super) const KNOWN_BUGS: &[KnownBug] = &[
@@ -210,6 +212,10 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("recovery_ignores_the_epoch_marker", "bit rot", STARTUP).not_simulated(),
     bug("decayed_batches_hide_their_epochs", "bit rot", STARTUP).not_simulated(),
     bug("reassignments_keep_only_damaged_replicas", "bit rot", SCRUBBING).not_simulated(),
+    bug("batch_across_the_start_is_tracked_again", "KAFKA-19954", WINDOWS).not_simulated(),
+    bug("expired_lock_releases_an_acknowledged_record", "KAFKA-19476", WINDOWS).not_simulated(),
+    bug("new_leader_drops_dead_letters", "KAFKA-20672", WINDOWS).not_simulated(),
+    bug("deleted_topic_stops_pruning", "KAFKA-19695", SHARE_STATE).not_simulated(),
 ];
 
 const fn bug(name: &'static str, known_as: &'static str, tests: Tests) -> KnownBug {

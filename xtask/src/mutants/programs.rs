@@ -20,6 +20,7 @@ const TESTS: &[&str] = &[
     "elections",
     "groups",
     "replication",
+    "share_state",
     "streams",
     "transaction_path",
     "transactions",

@@ -19,6 +19,7 @@ pub mod address;
 pub mod api_key;
 mod backoff;
 pub mod compression;
+pub mod dead_letters;
 pub mod error_code;
 mod error_message;
 pub mod generated;
@@ -29,6 +30,7 @@ pub mod nearest;
 pub mod record_frame;
 pub mod records;
 #[doc(hidden)]
+pub mod streams_status;
 pub mod sync;
 pub mod time;
 pub mod topic;

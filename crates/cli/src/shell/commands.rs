@@ -14,7 +14,8 @@ use tools::commands::{
     console_producer, consumer_groups, consumer_perf_test, delegation_tokens, delete_records,
     dump_log, e2e_latency, features, get_offsets, groups, leader_election, log_dirs, log_replay,
     log_verify, metadata_quorum, metrics, producer_perf_test, reassign_partitions, share_groups,
-    streams_application_reset, topics, transactions, verifiable_consumer, verifiable_producer,
+    streams_application_reset, streams_groups, topics, transactions, verifiable_consumer,
+    verifiable_producer,
 };
 
 use super::{completions, links, manual};
@@ -244,6 +245,14 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: share_groups::TOOL.grammar(),
         marks_failures: true,
         run: share_groups::run,
+    },
+    Command {
+        words: &["streams-groups"],
+        tool: "kafka-streams-groups",
+        about: "Manage streams groups and reset their offsets.",
+        grammar: streams_groups::TOOL.grammar(),
+        marks_failures: true,
+        run: streams_groups::run,
     },
     Command {
         words: &["groups"],

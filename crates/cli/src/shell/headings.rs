@@ -37,6 +37,7 @@ pub(super) const HEADINGS: &[Heading] = &[
             "groups",
             "console-share-consumer",
             "share-groups",
+            "streams-groups",
             "transactions",
             "streams-application-reset",
         ],

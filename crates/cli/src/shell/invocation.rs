@@ -392,7 +392,6 @@ mod tests {
             ("bin/connect-plugin-path.sh", "own bin/connect-plugin-path.sh"),
             ("kafka-mirror-maker.sh", "own bin/connect-mirror-maker.sh"),
             ("klamm streams", "`klamm streams-application-reset`"),
-            ("kafka-streams-groups.sh --list", "`klamm consumer-groups`"),
         ] {
             let (_, refusal) = called(line);
             assert!(refusal.contains(expected), "{line}: {refusal}");

@@ -21,10 +21,6 @@ pub(super) fn pointer(name: &str) -> Option<String> {
         "connect" if name == "connect-plugin-path" => "Use Apache Kafka's own \
              bin/connect-plugin-path.sh. A worker lists its plugins at /connector-plugins."
             .to_owned(),
-        "streams" if name == "streams-groups" => "Klamm does not run streams groups (KIP-1071). \
-             Kafka Streams applications use consumer groups by default: see `klamm \
-             consumer-groups`."
-            .to_owned(),
         "streams" if name == "streams" => "Kafka Streams is a library: use Apache Kafka's, or \
              klamm-streams for Rust. To reset an application, use `klamm \
              streams-application-reset`."

@@ -43,6 +43,7 @@ const CLASSES: &[(&str, &str)] = &[
     ("ShareConsumerPerformance", "kafka-share-consumer-perf-test"),
     ("ShareGroupCommand", "kafka-share-groups"),
     ("StorageTool", "kafka-storage"),
+    ("StreamsGroupCommand", "kafka-streams-groups"),
     ("StreamsResetter", "kafka-streams-application-reset"),
     ("TopicCommand", "kafka-topics"),
     ("TransactionsCommand", "kafka-transactions"),
@@ -66,10 +67,11 @@ const IGNORED: [(&str, bool); 5] = [
     ("--threads", true),
 ];
 /// The tools in which one of those is a current option.
-const CURRENT: [(&str, &str); 3] = [
+const CURRENT: [(&str, &str); 4] = [
     ("kafka-consumer-groups", "--offsets"),
     ("kafka-share-consumer-perf-test", "--threads"),
     ("kafka-share-groups", "--offsets"),
+    ("kafka-streams-groups", "--offsets"),
 ];
 
 /// The command line of the tool, with its name first.

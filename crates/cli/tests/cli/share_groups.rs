@@ -15,6 +15,12 @@ fn start(name: &str) -> Cluster {
     cluster
 }
 
+fn start_with_dead_letters(name: &str) -> Cluster {
+    let cluster = start(name);
+    cluster.run("features", "upgrade --feature share.version=2").succeeded();
+    cluster
+}
+
 #[test]
 fn records_are_printed_released_and_rejected_and_the_group_is_described_and_deleted() {
     let cluster = start("share-console");
@@ -68,4 +74,66 @@ fn the_test_tools_accept_every_record() {
     let offsets = confirmed.flat_map(|it| it["partitions"][0]["offsets"].as_array().unwrap());
     assert_eq!(Vec::from_iter(offsets.map(|it| it.as_i64().unwrap())), Vec::from_iter(0..10));
     assert_eq!(events[events.len() - 2]["name"], "shutdown_complete");
+}
+
+#[test]
+fn dead_letters_are_resent_once_with_or_without_a_copy() {
+    let cluster = start_with_dead_letters("share-dead-letters");
+    let resend = |mode: &str| {
+        cluster
+            .run("share-groups", &format!("--resend-dead-letters --group g {mode} --output json"))
+    };
+    assert_eq!(resend("--execute").code, Some(1), "the group has no dead-letter topic");
+    let enable = "errors.deadletterqueue.group.enable=true";
+    cluster.run("topics", &format!("--create --topic dlq.t --config {enable}")).succeeded();
+    let reject = |setting: &str, expected: &str| {
+        let alter = format!("--alter --group g --add-config errors.deadletterqueue.{setting}");
+        cluster.run("configs", &alter).succeeded();
+        let arguments = "--topic t --group g --max-messages 2 --reject";
+        assert_eq!(cluster.run("console-share-consumer", arguments).out, expected);
+    };
+    reject("topic.name=dlq.t", "0\n1\n");
+    reject("copy.record.enable=true", "2\n3\n");
+    let letters = "--topic dlq.t --from-beginning --max-messages 4";
+    assert_eq!(cluster.run("console-consumer", letters).out, "null\nnull\n2\n3\n");
+
+    for mode in ["--dry-run", "--execute"] {
+        assert_eq!(resend(mode).objects()[0]["recordCount"], 4);
+    }
+    assert_eq!(resend("--execute").out, "");
+    let resent = "--topic t --partition 0 --offset 10 --max-messages 4 \
+                  --formatter-property print.headers=true";
+    let expected = "NO_HEADERS\t0\nNO_HEADERS\t1\nNO_HEADERS\t2\nNO_HEADERS\t3\n";
+    assert_eq!(cluster.run("console-consumer", resent).out, expected);
+
+    // The records of a recreated topic are not those of the letters.
+    reject("copy.record.enable=false", "4\n5\n");
+    let letters = "--topic dlq.t --partition 0 --offset 4 --max-messages 2";
+    assert_eq!(cluster.run("console-consumer", letters).out, "null\nnull\n");
+    cluster.run("topics", "--delete --topic t").succeeded();
+    cluster.run("topics", "--create --topic t").succeeded();
+    let fill = "--topic t --num-records 10 --record-size 1 --throughput -1";
+    cluster.run("producer-perf-test", fill).succeeded();
+    let refused = resend("--execute");
+    assert_eq!(refused.code, Some(1));
+    assert!(refused.out.contains(r#""recordCount":0,"missingCount":2"#), "{}", refused.out);
+}
+
+/// A compacted topic refuses the ten records without a key.
+#[test]
+fn a_refused_dead_letter_does_not_take_the_others_with_it() {
+    let cluster = start_with_dead_letters("share-refused-letters");
+    cluster.run("verifiable-producer", "--topic t --max-messages 2 --repeating-keys 2").succeeded();
+    let enable = "errors.deadletterqueue.group.enable=true";
+    let create =
+        format!("--create --topic dlq.t --config {enable} --config cleanup.policy=compact");
+    cluster.run("topics", &create).succeeded();
+    for setting in ["topic.name=dlq.t", "copy.record.enable=true"] {
+        let alter = format!("--alter --group g --add-config errors.deadletterqueue.{setting}");
+        cluster.run("configs", &alter).succeeded();
+    }
+    let reject = "--topic t --group g --max-messages 12 --reject";
+    assert_eq!(cluster.run("console-share-consumer", reject).code, Some(0));
+    let letters = "--topic dlq.t --from-beginning --max-messages 2";
+    assert_eq!(cluster.run("console-consumer", letters).out, "0\n1\n");
 }

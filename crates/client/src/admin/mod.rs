@@ -60,6 +60,7 @@ pub use security::acl::{
 pub use security::sasl::delegation::TokenHmac;
 pub use security::sasl::scram::ScramMechanism;
 pub use share_groups::ShareOffset;
+pub use streams_groups::{MemberTasks, StreamsGroupDescription};
 pub use tokens::{DelegationToken, NewDelegationToken};
 pub use topics::{NewPartitions, NewTopic, PartitionDescription, TopicDescription};
 pub use transactions::{

@@ -177,6 +177,7 @@ async fn list_offsets(
     let group = offsets_request::DescribeShareGroupOffsetsRequestGroup {
         group_id: group_id.into(),
         topics: None,
+        only_windows: false,
     };
     let response =
         attempt.send(&DescribeShareGroupOffsetsRequest { groups: vec![group] }, 1).await?;

@@ -1,5 +1,5 @@
 //! Confirms an unexpected topic id with all brokers, before a caller concludes that the topic was
-//! recreated.
+//! recreated; and the leader of a partition with its followers.
 //!
 //! Not the job of this module: the decision (`agreement`), and retries.
 //!
@@ -20,6 +20,7 @@ use super::discovery::{METADATA_VERSION, Scope, metadata_request};
 use super::{Cluster, Metadata, Node, Purpose, Response};
 use crate::error::{Error, Result};
 use crate::join::join_all;
+use crate::record::TopicPartition;
 
 /// The timeout for a connection, and then again for the response. With a common timeout, a slow
 /// handshake would leave the request too little time, which retires the connection each time.
@@ -51,6 +52,42 @@ impl Cluster {
         let expected = Vec::from_iter(topics.iter().map(|name| (*name, Uuid::ZERO)));
         let refreshed = self.refresh(topics).await?;
         self.confirm_topics(refreshed, &expected, topics.iter().copied().collect()).await
+    }
+
+    /// Asks the followers of these partitions for their leader, and caches any later leader epoch.
+    /// The topics must be cached.
+    ///
+    /// A broker that is cut off from the controller still reports itself as the leader, with an end
+    /// offset below records that its successor has committed. The successor is one of its
+    /// followers. A follower that does not respond is left out.
+    pub async fn confirm_leaders(&self, partitions: &[TopicPartition]) {
+        let cached = self.metadata();
+        let known = || {
+            partitions.iter().filter_map(|it| {
+                let topic = cached.topic(&it.topic)?;
+                Some((topic, topic.partition(it.partition)?))
+            })
+        };
+        let followers =
+            known().flat_map(|(_, it)| it.replicas.iter().filter(|id| Some(**id) != it.leader));
+        let followers = BTreeSet::from_iter(followers.copied());
+        let names = partitions.iter().map(|it| it.topic.clone()).collect();
+        let request = metadata_request(Scope::Named, &names);
+        let mut exchanges = Vec::new();
+        for node in followers.into_iter().filter_map(|id| cached.node(id)) {
+            exchanges.push(self.request_from(node, &request));
+        }
+        for (report, response) in join_all(exchanges).await.into_iter().flatten() {
+            let is_later = known().any(|(topic, partition)| {
+                let reported =
+                    report.topic_by_id(topic.id).and_then(|it| it.partition(partition.index));
+                reported.is_some_and(|it| it.leader_epoch > partition.leader_epoch)
+            });
+            if is_later && let Ok(response) = response.decode() {
+                // The report was merged from the same response, so this cannot fail.
+                let _ = self.update(|cached| cached.merged(&response, false, Instant::now()));
+            }
+        }
     }
 
     /// As [`Self::refresh_confirmed`], given the result of a refresh of these topics.

@@ -24,9 +24,9 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
 use net::connector::ClientSecurity;
@@ -83,6 +83,8 @@ struct Shared {
     refreshes: Mutex<RefreshQueue>,
     never_auto_created: Mutex<BTreeSet<String>>,
     preferred: Mutex<Option<Preferred>>,
+    /// By group id.
+    coordinators: Mutex<BTreeMap<String, Weak<Mutex<Option<Address>>>>>,
     /// Limits the warnings about each topic.
     unconfirmed_topics: RepeatedEvents<String>,
 }
@@ -160,6 +162,7 @@ impl Cluster {
             refreshes: Mutex::default(),
             never_auto_created: Mutex::default(),
             preferred: Mutex::default(),
+            coordinators: Mutex::default(),
             unconfirmed_topics: RepeatedEvents::default(),
         }))
     }
@@ -276,6 +279,17 @@ impl Cluster {
     /// give them the broker's default configuration.
     pub fn disable_auto_creation(&self, topics: impl IntoIterator<Item = String>) {
         lock(&self.0.never_auto_created).extend(topics);
+    }
+
+    /// The address of a group's coordinator, which all its users share.
+    pub(crate) fn coordinator_address(&self, group_id: &str) -> Arc<Mutex<Option<Address>>> {
+        let mut coordinators = lock(&self.0.coordinators);
+        coordinators.get(group_id).and_then(Weak::upgrade).unwrap_or_else(|| {
+            coordinators.retain(|_, address| address.strong_count() > 0);
+            let address = Arc::default();
+            coordinators.insert(group_id.to_owned(), Arc::downgrade(&address));
+            address
+        })
     }
 
     /// Applies the leader hint of a Produce or Fetch response (KIP-951), unless the cached leader

@@ -12,8 +12,9 @@ use tokio::time::Instant;
 
 use super::assignor::{Assignor, Partitions, Subscriber};
 use super::classic::ClassicMember;
-use super::consumer_protocol::ConsumerProtocolMember;
+use super::consumer_protocol::ConsumerHeartbeats;
 use super::group_protocol::{Assignment, GroupProtocol, MemberSubscription, ProtocolMetadata};
+use super::heartbeats::HeartbeatMember;
 use super::session::{Events, MemberEvent, MemberSettings, Session, Standing};
 use super::subscription::{
     Subscription, decode_assignment, decode_subscriber, encode_assignment, encode_subscription,
@@ -93,7 +94,8 @@ impl ConsumerMember {
             }
             RebalanceProtocol::Consumer(assignor) => {
                 let (session, events) = Session::start(cluster, settings, standing, |it, stop| {
-                    ConsumerProtocolMember::new(it, assignor, subscribed).run(stop)
+                    HeartbeatMember::new(it, ConsumerHeartbeats::new(assignor, subscribed))
+                        .run(stop)
                 });
                 (session, ProtocolEvents::Consumer(events))
             }

@@ -2,10 +2,13 @@
 //!
 //! Not the job of this module: which requests are sent, and retries.
 //!
-//! Invariant: each [`Coordinator`] has a connection of its own. Responses arrive in order, so a
-//! request on a shared connection would wait behind a JoinGroup request.
+//! Invariants:
+//! - Each [`Coordinator`] has a connection of its own. Responses arrive in order, so a request on a
+//!   shared connection would wait behind a JoinGroup request.
+//! - Those of one group and cluster share the address. A lookup of its own could lead to a former
+//!   coordinator, which would return stale offsets for an assignment of its successor.
 
-use std::sync::Mutex;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use net::transport::Address;
@@ -28,7 +31,7 @@ pub(crate) struct Coordinator {
     purpose: Purpose,
     group_id: String,
     /// None until the coordinator is found, and after it has failed or moved.
-    address: Mutex<Option<Address>>,
+    address: Arc<Mutex<Option<Address>>>,
 }
 
 impl Coordinator {
@@ -37,7 +40,7 @@ impl Coordinator {
             cluster: cluster.clone(),
             purpose: cluster.dedicated(),
             group_id: group_id.to_owned(),
-            address: Mutex::default(),
+            address: cluster.coordinator_address(group_id),
         }
     }
 

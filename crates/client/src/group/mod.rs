@@ -1,4 +1,5 @@
-//! Group membership: for consumers in both of Kafka's protocols, and for any other protocol type.
+//! Group membership: for consumers in both of Kafka's protocols, for [`streams`] applications, and
+//! for any other protocol type.
 //!
 //! A [`Member`] with a [`GroupProtocol`] takes part in a classic group whose subscriptions and
 //! assignments are opaque bytes, as the workers of Kafka Connect do. The consumer's classic
@@ -13,9 +14,11 @@ mod consumer_protocol;
 mod coordinator;
 mod group_offsets;
 mod group_protocol;
+mod heartbeats;
 mod member;
 mod offsets;
 mod session;
+pub mod streams;
 mod subscription;
 
 pub use assignor::{Assignor, Partitions};
@@ -29,6 +32,7 @@ pub use subscription::{ConsumerAssignment, ConsumerSubscription};
 
 pub(crate) use consumer_member::{ConsumerMember, RebalanceProtocol};
 pub(crate) use coordinator::{Coordinator, RETRY_BACKOFF};
+pub(crate) use heartbeats::LEAVE;
 pub(crate) use offsets::{
     DELETED_TOPIC, Offsets, TopicIds, commit_of, commit_topics, fetched, reported_ids,
 };

@@ -10,7 +10,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::error::Result;
-use crate::groups::{Group, PartitionRow};
+use crate::groups::{Group, PartitionRow, Window};
 use crate::http::Caller;
 use crate::http::list::{ListQuery, Page};
 use crate::json::Long;
@@ -92,12 +92,18 @@ pub(super) async fn describe(
             (list.page(newest_first, |_, _| Ordering::Equal).map(rebalance_row), &["--history"])
         }
     };
-    let mut command =
-        caller.settings.command("consumer-groups", &[options, &["--group", &id]].concat());
-    // Only Apache Kafka has streams groups, and a tool that describes them.
-    if options[0] == "--describe" && group.is_some_and(|it| it.group_type == GroupType::Streams) {
-        command = command.replacen("klamm consumer-groups", "kafka-streams-groups.sh", 1);
-    }
+    let tool = match group.map(|it| it.group_type) {
+        Some(GroupType::Share) => "share-groups",
+        Some(GroupType::Streams) => "streams-groups",
+        _ => "consumer-groups",
+    };
+    let has_option = tool == "consumer-groups" || options != ["--history"];
+    let options = if has_option { options } else { &["--describe", "--state"] };
+    let command = caller.settings.command(tool, &[options, &["--group", &id]].concat());
+    let total = |count: fn(&Window) -> Long| {
+        let windows = detail.partitions.iter().filter_map(|row| row.window.as_ref());
+        windows.map(count).reduce(|sum, count| Long(sum.0.saturating_add(count.0)))
+    };
     let mut response = json!(page.with_gaps(detail.gaps).with_command(command));
     response["group"] = json!({
         "state": group.map(|it| &it.state),
@@ -109,6 +115,10 @@ pub(super) async fn describe(
         "lastRebalance": detail.rebalances.iter().flatten().next_back().map(rebalance_row),
         "isReadDenied": detail.is_read_denied,
         "lag": detail.lag,
+        "inFlight": total(|it| it.in_flight),
+        "redeliveries": total(|it| it.redeliveries),
+        "deadLetters": total(|it| it.dead_letters),
+        "topology": detail.topology,
         "curve": curve,
         "forecast": forecast,
     });

@@ -147,6 +147,10 @@ async fn describe(
         }
         if let Some(offsets) = offsets {
             group.positions = positions(offsets, description.as_ref(), topology, &mut lock(names));
+        } else if group.listing.group_type == Some(GroupType::Share)
+            && let Some(offsets) = known(Some(admin.list_share_group_offsets(id).await))?
+        {
+            group.positions = Positions::of_share_group(&offsets, topology, &mut lock(names));
         }
     }
     Ok(())

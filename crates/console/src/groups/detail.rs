@@ -3,13 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::admin::{ConsumerGroupDescription, Rebalance};
+use client::admin::{ConsumerGroupDescription, GroupType, Rebalance};
 use client::{ErrorCode, TopicPartition};
 use inspection::SILENCE;
 use protocol::sync::lock;
 use serde::Serialize;
 
 use super::descriptions::describe_groups;
+use super::drawing::{Drawing, drawings};
+use super::positions::Positions;
+use super::windows::{Window, windows};
 use super::{Groups, collect, partitions_of};
 use crate::cluster::{Gap, Offsets};
 use crate::error::{ApiError, Result};
@@ -27,6 +30,8 @@ pub(crate) struct GroupDetail {
     pub is_read_denied: bool,
     /// None if the coordinator keeps no history.
     pub rebalances: Option<Vec<Rebalance>>,
+    /// Empty unless it is a streams group.
+    pub topology: Vec<Drawing>,
     pub gaps: Vec<Gap>,
 }
 
@@ -43,6 +48,8 @@ pub(crate) struct PartitionRow {
     forecast: Option<Forecast>,
     pub member_id: Option<String>,
     pub client_id: Option<String>,
+    /// Only of a share group, while its members fetch the partition.
+    pub window: Option<Window>,
 }
 
 impl Groups {
@@ -59,24 +66,44 @@ impl Groups {
             described => described?.filter(|group| group.state != "Dead"),
         };
         let names = &mut BTreeSet::new();
-        let positions = collect::positions(committed?, description.as_ref(), &topology, names);
+        let is_queue = description.as_ref().is_some_and(|it| it.group_type == GroupType::Share);
+        let positions = if is_queue {
+            Positions::of_share_group(&admin.list_share_group_offsets(id).await?, &topology, names)
+        } else {
+            collect::positions(committed?, description.as_ref(), &topology, names)
+        };
         if description.is_none() && positions.all.is_empty() {
             return Err(ApiError::not_found("there is no consumer group with this id"));
         }
         let (partitions, mut gaps) = (partitions_of(&[&positions.all]), Vec::new());
         let offsets = collect::offsets(&self.clients, &topology, &partitions, &mut gaps).await;
+        let mut rows = assigned(description.as_ref());
+        if is_queue {
+            for (partition, window) in
+                windows(&self.clients.probe, &topology, id, &partitions).await
+            {
+                rows.insert(partition, queue_row(window, description.as_ref()));
+            }
+        }
         self.scanner.scan(&topology, &offsets, &[&positions.all], SCAN_AGE_MAX).await;
         let readings = self.readings(positions, &offsets);
         let has_members = description.as_ref().is_some_and(|group| !group.members.is_empty());
         self.add_sample(id, &readings, has_members);
         let lag = Lag::total(readings.iter().map(|it| it.lag));
-        let partitions = self.rows(id, assigned(description.as_ref()), &readings, &offsets);
+        let partitions = self.rows(id, rows, &readings, &offsets);
+        let mut drawn = Vec::new();
+        if description.as_ref().is_some_and(|it| it.group_type == GroupType::Streams) {
+            for described in admin.describe_streams_topologies(&ids).await.into_values() {
+                drawn = drawings(described?.topology);
+            }
+        }
         Ok(GroupDetail {
+            topology: drawn,
             description,
             is_read_denied: partitions.iter().any(|row| self.scanner.is_denied(&row.topic)),
             partitions,
             lag,
-            rebalances: histories.remove(id).transpose()?.flatten(),
+            rebalances: histories.remove(id).filter(|_| !is_queue).transpose()?.flatten(),
             gaps,
         })
     }
@@ -105,6 +132,15 @@ impl Groups {
         });
         rows.collect()
     }
+}
+
+/// Its member is the holder of the blocking record.
+fn queue_row(window: Window, group: Option<&ConsumerGroupDescription>) -> PartitionRow {
+    let member_id = window.blocking_member_id.clone();
+    let mut members = group.into_iter().flat_map(|group| &group.members);
+    let holder = members.find(|member| Some(&member.member_id) == member_id.as_ref());
+    let client_id = holder.map(|member| member.client_id.clone());
+    PartitionRow { member_id, client_id, window: Some(window), ..PartitionRow::default() }
 }
 
 fn assigned(group: Option<&ConsumerGroupDescription>) -> BTreeMap<TopicPartition, PartitionRow> {

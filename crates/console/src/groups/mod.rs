@@ -9,7 +9,9 @@
 mod collect;
 mod descriptions;
 mod detail;
+mod drawing;
 mod positions;
+mod windows;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
@@ -28,6 +30,7 @@ use positions::Positions;
 pub(crate) use collect::Group;
 pub(crate) use descriptions::describe_groups;
 pub(crate) use detail::PartitionRow;
+pub(crate) use windows::Window;
 
 /// The shortest pause, and the pause per second of polling, while the list is open and otherwise.
 const WATCHED_PAUSE: (Duration, u32) = (Duration::from_secs(2), 2);
@@ -171,7 +174,9 @@ impl Groups {
     ) -> Vec<Reading> {
         let readings = positions.all.iter().map(|position| Reading {
             position: position.clone(),
-            lag: offsets.get(&*position.0).map(|offsets| self.scanner.lag(position, *offsets)),
+            lag: offsets.get(&*position.0).map(|offsets| {
+                positions.without_finished(&position.0, self.scanner.lag(position, *offsets))
+            }),
             is_subscribed: positions.is_subscribed(&position.0.topic),
         });
         readings.collect()

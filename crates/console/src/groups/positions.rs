@@ -1,19 +1,23 @@
 //! The partitions that count for the lag of a group: those with a committed offset, and those that
-//! are assigned. Pure.
+//! are assigned. The position of a share group is its start offset. Pure.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use client::TopicPartition;
+use client::admin::ShareOffset;
 use inspection::Topology;
 
-use crate::lag::{NO_COMMIT, Position};
+use crate::json::Long;
+use crate::lag::{Lag, NO_COMMIT, Position};
 
 #[derive(Default)]
 pub(super) struct Positions {
     /// Ordered by partition.
     pub all: Vec<Position>,
     assigned_topics: BTreeSet<String>,
+    /// The lag of a share group, which leaves out the finished records after its start offset.
+    backlogs: BTreeMap<TopicPartition, i64>,
 }
 
 impl Positions {
@@ -37,7 +41,26 @@ impl Positions {
                 all.push((shared, offset));
             }
         }
-        Self { all, assigned_topics }
+        Self { all, assigned_topics, backlogs: BTreeMap::new() }
+    }
+
+    /// Leaves out the partitions that no member has fetched yet.
+    pub(super) fn of_share_group(
+        offsets: &BTreeMap<TopicPartition, ShareOffset>,
+        topology: &Topology,
+        names: &mut BTreeSet<Arc<TopicPartition>>,
+    ) -> Self {
+        let starts = offsets.iter().filter_map(|(key, it)| Some((key.clone(), it.start_offset?)));
+        let backlogs = offsets.iter().filter_map(|(key, it)| Some((key.clone(), it.lag?)));
+        Self { backlogs: backlogs.collect(), ..Self::of(starts, [].into_iter(), topology, names) }
+    }
+
+    /// Lowers the distance from a position to the end to the backlog.
+    pub(super) fn without_finished(&self, partition: &TopicPartition, mut lag: Lag) -> Lag {
+        if let Some(backlog) = self.backlogs.get(partition) {
+            lag.records = lag.records.min(Long(*backlog));
+        }
+        lag
     }
 
     /// Without an assignment, every topic counts.

@@ -15,9 +15,11 @@ import {
 } from "../components/group.js";
 import { card, empty, notice, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
+import { QUEUE_PARTITIONS, queueFigures } from "../components/queue.js";
 import { REBALANCES, causeLabel } from "../components/rebalances.js";
 import { pagedTable } from "../components/table.js";
 import { offsetLink, topicLink } from "../components/topic.js";
+import { topologyCard } from "../components/topology.js";
 import { get, url } from "../lib/api.js";
 import { localPath } from "../lib/base.js";
 import { h, plain, text } from "../lib/dom.js";
@@ -26,7 +28,7 @@ import { UNKNOWN, count, duration } from "../lib/format.js";
 /** @import { Forecast, Lag, Progress } from "../components/group.js" */
 /** @import { List, TableSpec } from "../components/table.js" */
 /**
- * @typedef {Progress & {
+ * @typedef {Progress & import("../components/queue.js").Counts & {
  *   type: string | null,
  *   assignor: string | null,
  *   coordinator: number | null,
@@ -34,6 +36,7 @@ import { UNKNOWN, count, duration } from "../lib/format.js";
  *   hasHistory: boolean,
  *   lastRebalance: import("../components/rebalances.js").Rebalance | null,
  *   isReadDenied: boolean,
+ *   topology: import("../components/topology.js").Drawing[],
  *   curve: { timeMs: number, records: number | null, ageMs: number | null }[],
  * }} Group
  */
@@ -129,15 +132,24 @@ export default (page) => {
  */
 function content(page, tab, list) {
   const { group } = list;
+  const isQueue = group.type === "Share";
   if (tab === "members") {
     const none = empty("No members", "Consumers that assign partitions themselves are not listed.");
-    return pagedTable(page, { ...MEMBERS, empty: none }, list);
+    // Members of a share group have no lag of their own.
+    const columns = isQueue ? MEMBERS.columns.slice(0, -LAG_COLUMNS.length) : MEMBERS.columns;
+    return pagedTable(page, { ...MEMBERS, columns, empty: none }, list);
   }
   if (tab === "rebalances") {
+    if (isQueue) return empty("No rebalances", "Members of a share group do not wait for others.");
     const none = group.hasHistory
       ? empty("No rebalances", "The history starts again when the group's coordinator moves.")
       : empty("No history", "Apache Kafka writes the causes of rebalances only to its log.");
     return pagedTable(page, { ...REBALANCES, empty: none }, list);
+  }
+  if (isQueue) {
+    const none = empty("No partitions", "A partition is listed once a member has fetched from it.");
+    const table = pagedTable(page, { ...QUEUE_PARTITIONS, empty: none }, list);
+    return [list.total > 0 && curves(group), table];
   }
   const none = empty("No partitions", "The group has no assignment and no committed offset.");
   const denied =
@@ -154,6 +166,7 @@ function content(page, tab, list) {
     group.lag?.hasUncommitted && notice("info", uncommitted),
     list.total > 0 && curves(group),
     pagedTable(page, { ...PARTITIONS, columns, empty: none }, list),
+    group.topology.length > 0 && topologyCard(group.topology),
   ];
 }
 
@@ -175,6 +188,8 @@ function figures(group) {
   const detail = (/** @type {import("../lib/dom.js").Child} */ it) =>
     h("span", { class: "badge" }, it);
   const ago = last && `${duration(Date.now() - last.timeMs)} ago`;
+  const cause = last ? causeLabel(last.cause) : UNKNOWN;
+  const rebalance = { label: "Last rebalance", value: detail(cause), note: ago };
   return stats([
     { label: "State", value: stateBadge(state) },
     { label: "Forecast", value: forecastBadge(group) },
@@ -187,7 +202,7 @@ function figures(group) {
       label: "Coordinator",
       value: detail(coordinator === null ? UNKNOWN : brokerLink(coordinator)),
     },
-    { label: "Last rebalance", value: detail(last ? causeLabel(last.cause) : UNKNOWN), note: ago },
+    ...(type === "Share" ? queueFigures(group) : [rebalance]),
   ]);
 }
 

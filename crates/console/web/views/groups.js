@@ -2,13 +2,7 @@
 
 import { tag } from "../components/badge.js";
 import { sparkline } from "../components/chart.js";
-import {
-  LAG_COLUMNS,
-  forecastBadge,
-  groupLink,
-  groupName,
-  stateBadge,
-} from "../components/group.js";
+import { LAG_COLUMNS, forecastBadge, groupLink, stateBadge } from "../components/group.js";
 import { empty, pageHeader } from "../components/layout.js";
 import { filterBox, liveTable } from "../components/table.js";
 import { topicHeader, topicLink } from "../components/topic.js";
@@ -54,10 +48,9 @@ export default (page) => {
 };
 
 /** @param {Group} group */
-function name({ id, type, protocolType }) {
-  const label = type === "Share" ? groupName(id) : groupLink(id);
+function name({ id, protocolType }) {
   const isOfConsumers = protocolType === "" || protocolType === "consumer";
-  return [label, !isOfConsumers && tag(text(protocolType))];
+  return [groupLink(id), !isOfConsumers && tag(text(protocolType))];
 }
 
 /** @param {Group} group */

@@ -147,7 +147,7 @@ impl AutoTopicCreation {
         context: &RequestContext,
         names: impl IntoIterator<Item = &'n str>,
     ) {
-        self.begin(Some(context.clone()), names);
+        self.begin(Some(context.clone()), names.into_iter().map(|name| self.topic(name)));
     }
 
     /// Begins to create one of the brokers' own topics, unless it is under way.
@@ -155,21 +155,36 @@ impl AutoTopicCreation {
     /// # Panics
     /// Outside a tokio runtime.
     pub(crate) fn begin_internal(&self, name: &str) {
-        self.begin(None, [name]);
+        self.begin(None, [self.topic(name)]);
     }
 
-    fn begin<'n>(&self, context: Option<RequestContext>, names: impl IntoIterator<Item = &'n str>) {
+    /// The reason why a topic could not be created when it was last asked for.
+    pub(crate) fn refusal_of(&self, name: &str) -> Option<String> {
+        let Refusal { error_code, message } = lock(&self.refusals.0).get(name)?.clone();
+        message.or_else(|| error_code.message().map(str::to_owned))
+    }
+
+    /// Begins to create topics, in the name of a client if there is a `context`.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub(crate) fn begin(
+        &self,
+        context: Option<RequestContext>,
+        topics: impl IntoIterator<Item = CreatableTopic<'static>>,
+    ) {
         let mut under_way = lock(&self.under_way);
-        let names = names
-            .into_iter()
-            .filter(|name| check_topic_name(name).is_ok() && under_way.insert((*name).to_owned()));
-        let names: Vec<String> = names.map(str::to_owned).collect();
+        let topics = topics.into_iter().filter(|topic| {
+            check_topic_name(&topic.name).is_ok() && under_way.insert(topic.name.to_string())
+        });
+        let topics: Vec<_> = topics.collect();
         drop(under_way);
-        if names.is_empty() {
+        if topics.is_empty() {
             return;
         }
+        let names = topics.iter().map(|topic| topic.name.to_string()).collect();
         let request = CreateTopicsRequest {
-            topics: names.iter().map(|name| self.topic(name)).collect(),
+            topics,
             timeout_ms: self.settings.request_timeout_ms,
             validate_only: false,
         };

@@ -74,6 +74,17 @@ impl BrokerPeers {
         }
     }
 
+    /// The same settings, with connections of its own.
+    pub(crate) fn sibling(&self) -> Self {
+        Self {
+            connector: self.connector.clone(),
+            metadata: Arc::clone(&self.metadata),
+            listener: self.listener.clone(),
+            options: self.options.clone(),
+            peers: Mutex::default(),
+        }
+    }
+
     /// Asks a broker, which may be this one, and waits for at most `timeout`. `request` is called
     /// with the version.
     ///

@@ -14,6 +14,8 @@ use serde_json::json;
 
 /// A request that names this key gets one entry per finding, with a JSON object as its value.
 pub(crate) const KEY: &str = "klamm.findings";
+/// The one check that is about an application.
+pub(crate) const QUEUE_BLOCKED: &str = "queue-blocked";
 /// The most findings that are reported per check; the others are counted.
 const REPORTED_COUNT_MAX: usize = 20;
 // These two limits keep a value within the 32,767 bytes of a string.
@@ -54,8 +56,9 @@ impl Findings {
         RaisedFinding { findings: self.clone(), id }
     }
 
+    /// The number of problems of the node itself.
     pub(crate) fn count(&self) -> usize {
-        lock(&self.0).len()
+        lock(&self.0).values().filter(|finding| finding.check != QUEUE_BLOCKED).count()
     }
 
     /// The findings, oldest first.

@@ -6,6 +6,7 @@
 
 use crate::lost_brokers::LostBrokers;
 use metadata::image::MetadataImage;
+use metadata::image::{ConfigResource, ResourceKind};
 use net::peer::ExpectedNode;
 use net::sharded::Sharded;
 use net::timers::Timers;
@@ -42,6 +43,16 @@ pub(crate) struct Published {
 }
 
 impl Published {
+    /// Looks up the values that a group has of its own.
+    pub(crate) fn group_values<'a>(
+        &'a self,
+        group: &str,
+    ) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
+        let resource = ConfigResource { kind: ResourceKind::GROUP, name: group.to_owned() };
+        let own = self.image.configs().of(&resource);
+        move |name| own?.get(name).map(String::as_str)
+    }
+
     /// The address of a broker on a listener.
     pub(crate) fn address_of(&self, broker: BrokerId, listener: &str) -> Option<Address> {
         let broker = self.image.cluster().broker(broker.0)?;

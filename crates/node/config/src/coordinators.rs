@@ -8,6 +8,7 @@ use protocol::compression::Codec;
 use crate::error::ConfigError;
 use crate::settings::Settings;
 use crate::share::ShareGroupsConfig;
+use crate::streams::StreamsGroupsConfig;
 
 /// Groups and committed offsets.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -32,6 +33,7 @@ pub struct GroupsConfig {
     pub offsets_retention_check_interval_ms: u64,
     pub consumer: ConsumerGroupsConfig,
     pub share: ShareGroupsConfig,
+    pub streams: StreamsGroupsConfig,
 }
 
 /// Consumer groups (KIP-848).
@@ -134,6 +136,7 @@ impl GroupsConfig {
                 .number("offsets.retention.check.interval.ms")?,
             consumer: ConsumerGroupsConfig::new(settings, is_served("consumer"))?,
             share: ShareGroupsConfig::new(settings)?,
+            streams: StreamsGroupsConfig::new(settings, is_served("streams"))?,
         };
         if config.session_timeout_ms_min > config.session_timeout_ms_max {
             let text = "group.min.session.timeout.ms must be less than or equal to \

@@ -168,7 +168,7 @@ impl DynamicConfig {
     ) -> Vec<ConfigEntry> {
         let settings = self.config().settings();
         let own = collect(own);
-        let keys = group_keys().iter().filter(|key| !key.is_internal);
+        let keys = group_keys().iter().filter(|key| !key.is_internal || own.contains_key(key.name));
         keys.map(|key| {
             let mut synonyms = match group_synonym(key.name) {
                 Some(broker) => self.synonyms(broker.name),

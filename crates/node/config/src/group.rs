@@ -3,7 +3,9 @@
 //! Not the job of this module: where their values are kept, and doing what they say.
 
 use std::collections::BTreeMap;
+use std::ops::RangeInclusive;
 
+use crate::dead_letters::DEAD_LETTER_TOPIC;
 use crate::error::ConfigError;
 use crate::key::ConfigKey;
 use crate::keys::{broker_key, group_key, group_keys, group_synonym};
@@ -79,6 +81,41 @@ const BOUNDS: &[(&str, Option<&str>, &str)] = &[
 /// The end of the keys of intervals between assignments.
 const ASSIGNMENT_INTERVAL: &str = "assignment.interval.ms";
 
+/// The only assignor of streams groups.
+const ASSIGNOR: &str = "sticky";
+
+/// The broker's default for a key of groups, and the bounds of a group's own value.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) struct Bounded {
+    pub(super) default: i32,
+    pub(super) bounds: RangeInclusive<i32>,
+}
+
+/// Reads `group.KIND.NAME`, `group.KIND.min.NAME` and `group.KIND.max.NAME`.
+macro_rules! bounded {
+    ($settings:ident, $kind:literal, $name:literal) => {
+        Bounded {
+            default: $settings.number(concat!("group.", $kind, ".", $name))?,
+            bounds: $settings.number(concat!("group.", $kind, ".min.", $name))?
+                ..=$settings.number(concat!("group.", $kind, ".max.", $name))?,
+        }
+    };
+}
+pub(super) use bounded;
+
+impl Bounded {
+    /// The value of a group. Its own was checked when it was set, but maybe against other bounds.
+    pub(super) fn apply(&self, own: Option<&str>) -> i32 {
+        let value = own.and_then(|text| text.trim().parse::<i32>().ok());
+        value.map_or(self.default, |value| value.min(*self.bounds.end()).max(*self.bounds.start()))
+    }
+
+    /// The highest value that any group can have.
+    pub(super) fn max(&self) -> i32 {
+        self.default.max(*self.bounds.end())
+    }
+}
+
 /// The node's keys of intervals between assignments, with the keys that bound them.
 pub(super) fn assignment_intervals() -> impl Iterator<Item = [&'static str; 3]> {
     let intervals = BOUNDS.iter().filter(|(name, ..)| name.ends_with(ASSIGNMENT_INTERVAL));
@@ -127,6 +164,13 @@ pub(super) fn check_group(
             };
             return Err(ConfigError::Conflict(text));
         }
+    }
+    if own.get(DEAD_LETTER_TOPIC).is_some_and(|name| name.trim().starts_with("__")) {
+        let text = format!("{DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'");
+        return Err(ConfigError::Conflict(text));
+    }
+    if own.get("streams.assignor.name").is_some_and(|name| name.trim() != ASSIGNOR) {
+        return Err(ConfigError::Conflict(format!("streams.assignor.name must be {ASSIGNOR}")));
     }
     for kind in ["consumer", "share", "streams"] {
         let session = format!("{kind}.session.timeout.ms");

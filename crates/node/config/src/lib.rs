@@ -24,6 +24,7 @@ mod change;
 mod client_keys;
 mod client_metrics;
 mod coordinators;
+mod dead_letters;
 mod describe;
 mod dynamic;
 mod endpoint;
@@ -51,6 +52,7 @@ mod served_versions;
 mod settings;
 mod share;
 mod standalone;
+mod streams;
 #[cfg(test)]
 mod tests;
 mod throttled_replicas;
@@ -69,6 +71,10 @@ pub use client_metrics::ClientTelemetrySettings;
 pub use coordinators::{
     ConsumerGroupsConfig, GroupsConfig, InternalTopicConfig, InternalTopicsConfig,
     TransactionsConfig,
+};
+pub use dead_letters::{
+    DEAD_LETTER_TOPIC, DEAD_LETTERS_ENABLE, DeadLetterRefusal, DeadLetterTopic, DeadLettersConfig,
+    SOURCE_TOPIC_ID,
 };
 pub use describe::{ConfigEntry, ConfigSource, ConfigSynonym};
 pub use dynamic::{DynamicConfig, Scope, layers};
@@ -92,6 +98,7 @@ pub use replication::{FetchingConfig, ReplicaSelector, ReplicationConfig};
 pub use served_versions::ServedVersions;
 pub use settings::{Base, Settings, Sources};
 pub use share::{ShareGroupSettings, ShareGroupsConfig};
+pub use streams::{StreamsGroupValues, StreamsGroupsConfig};
 pub use throttled_replicas::ThrottledReplicas;
 pub use topic::{TopicConfig, topic_warnings};
 pub use value::Value;

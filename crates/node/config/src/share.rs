@@ -1,10 +1,13 @@
 //! Share groups (KIP-932): the settings of the broker, and those that result for one group.
 
-use std::ops::RangeInclusive;
+use protocol::Backoff;
 
+use crate::dead_letters::{DeadLetterTopic, DeadLettersConfig};
 use crate::error::ConfigError;
+use crate::group::{Bounded, bounded};
 use crate::offset_reset::OffsetReset;
 use crate::settings::Settings;
+use crate::value::is_true;
 
 /// Share groups and their coordinator.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,6 +26,7 @@ pub struct ShareGroupsConfig {
     pub write_timeout_ms: u64,
     /// `share.coordinator.state.topic.prune.interval.ms`.
     pub prune_interval_ms: u64,
+    pub dead_letters: DeadLettersConfig,
     session_timeout_ms: Bounded,
     heartbeat_interval_ms: Bounded,
     assignment_interval_ms: Bounded,
@@ -52,26 +56,14 @@ pub struct ShareGroupSettings {
     pub is_read_committed: bool,
     /// `share.auto.offset.reset`.
     pub offset_reset: OffsetReset,
-}
-
-/// The broker's default for a key of groups, and the bounds of a group's own value.
-#[derive(Debug, Clone, PartialEq, Eq)]
-struct Bounded {
-    default: i32,
-    bounds: RangeInclusive<i32>,
+    /// `share.release.backoff.ms` and `share.release.backoff.max.ms`.
+    pub release_backoff: Backoff,
+    /// Whether `errors.deadletterqueue.topic.name` is set.
+    pub has_dead_letter_topic: bool,
 }
 
 impl ShareGroupsConfig {
     pub(super) fn new(settings: &Settings) -> Result<Self, ConfigError> {
-        macro_rules! bounded {
-            ($name:literal) => {
-                Bounded {
-                    default: settings.number(concat!("group.share.", $name))?,
-                    bounds: settings.number(concat!("group.share.min.", $name))?
-                        ..=settings.number(concat!("group.share.max.", $name))?,
-                }
-            };
-        }
         let updates_per_snapshot = "share.coordinator.snapshot.update.records.per.snapshot";
         Ok(Self {
             members_max: settings.number("group.share.max.size")?,
@@ -83,30 +75,31 @@ impl ShareGroupsConfig {
             write_timeout_ms: settings.number("share.coordinator.write.timeout.ms")?,
             prune_interval_ms: settings
                 .number("share.coordinator.state.topic.prune.interval.ms")?,
-            session_timeout_ms: bounded!("session.timeout.ms"),
-            heartbeat_interval_ms: bounded!("heartbeat.interval.ms"),
-            assignment_interval_ms: bounded!("assignment.interval.ms"),
-            lock_duration_ms: bounded!("record.lock.duration.ms"),
-            delivery_count_limit: bounded!("delivery.count.limit"),
-            record_locks_max: bounded!("partition.max.record.locks"),
+            dead_letters: DeadLettersConfig::new(settings)?,
+            session_timeout_ms: bounded!(settings, "share", "session.timeout.ms"),
+            heartbeat_interval_ms: bounded!(settings, "share", "heartbeat.interval.ms"),
+            assignment_interval_ms: bounded!(settings, "share", "assignment.interval.ms"),
+            lock_duration_ms: bounded!(settings, "share", "record.lock.duration.ms"),
+            delivery_count_limit: bounded!(settings, "share", "delivery.count.limit"),
+            record_locks_max: bounded!(settings, "share", "partition.max.record.locks"),
         })
     }
 
     /// The longest session that any group can have.
     #[must_use]
     pub fn session_timeout_ms_max(&self) -> i32 {
-        self.session_timeout_ms.default.max(*self.session_timeout_ms.bounds.end())
+        self.session_timeout_ms.max()
     }
 
-    /// The settings of a group whose own values `own` returns. They were checked when they were
-    /// set, but this broker may have other bounds.
+    /// The settings of a group whose own values `own` returns.
     #[must_use]
     pub fn of_group<'a>(&self, own: impl Fn(&str) -> Option<&'a str>) -> ShareGroupSettings {
         let text = |name: &str| own(name).map(str::trim);
-        let number = |name: &str, Bounded { default, bounds }: &Bounded| {
-            let value = text(name).and_then(|text| text.parse::<i32>().ok());
-            value.map_or(*default, |value| value.min(*bounds.end()).max(*bounds.start()))
-        };
+        let number = |name: &str, bounded: &Bounded| bounded.apply(own(name));
+        let backoff_ms =
+            |name, default| text(name).and_then(|it| it.parse().ok()).unwrap_or(default);
+        let initial_ms = backoff_ms("share.release.backoff.ms", 0);
+        let max_ms = backoff_ms("share.release.backoff.max.ms", 60_000).max(initial_ms);
         let can_renew = text("share.renew.acknowledge.enable");
         let offset_reset = text("share.auto.offset.reset").and_then(OffsetReset::parse);
         ShareGroupSettings {
@@ -122,9 +115,11 @@ impl ShareGroupsConfig {
             lock_duration_ms: number("share.record.lock.duration.ms", &self.lock_duration_ms),
             delivery_count_limit: number("share.delivery.count.limit", &self.delivery_count_limit),
             record_locks_max: number("share.partition.max.record.locks", &self.record_locks_max),
-            can_renew: can_renew.is_none_or(|text| text.eq_ignore_ascii_case("true")),
+            can_renew: can_renew.is_none_or(is_true),
             is_read_committed: text("share.isolation.level") == Some("read_committed"),
             offset_reset: offset_reset.unwrap_or(OffsetReset::Latest),
+            release_backoff: Backoff::from_millis(initial_ms, max_ms),
+            has_dead_letter_topic: DeadLetterTopic::of_group(&own).is_some(),
         }
     }
 }

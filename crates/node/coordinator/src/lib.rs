@@ -1,10 +1,10 @@
 //! The group coordinator: classic groups (KIP-62, 345, 394, 814), consumer groups (KIP-848, 1082,
-//! 1251), share groups (KIP-932) and committed offsets, one state machine for each partition of
-//! `__consumer_offsets`; and the coordinators of [`transactions`] and of [`share_state`].
+//! 1251), share groups (KIP-932), streams groups (KIP-1071) and committed offsets, one state
+//! machine for each partition of `__consumer_offsets`; and the coordinators of [`transactions`] and
+//! of [`share_state`].
 //!
 //! Not the job of this crate: the log (records leave as bytes and come back through `replay`),
-//! connections, authorisation, resolving topic names and ids, clocks and random numbers. Streams
-//! groups are not run here: their records are kept, and empty ones can be replaced and deleted.
+//! connections, authorisation, resolving topic names and ids, clocks and random numbers.
 //!
 //! A caller drives a coordinator like this:
 //! 1. [`Coordinator::new`], and for consumer groups [`Coordinator::configure_consumer_groups`],
@@ -46,10 +46,13 @@ pub use append::{Append, AppendId, TransactionMarker, TransactionPart};
 pub use groups::classic::state::GroupState;
 pub use groups::config::{
     ConsumerGroupConfig, GroupConfig, GroupTimes, OwnGroupTimes, ShareGroupConfig,
+    StreamsGroupSettings,
 };
 pub use groups::consumer::assignors::ServerAssignor;
 pub use groups::coordinator::Coordinator;
-pub use groups::counts::{ConsumerGroupCounts, GroupCounts, ShareGroupCounts};
+pub use groups::counts::{
+    ConsumerGroupCounts, GroupCounts, STREAMS_GROUP_STATES, ShareGroupCounts,
+};
 pub use groups::events::{GroupEvents, PatternFailure};
 pub use groups::modern::error::GroupError;
 pub use groups::offsets::deleted_topics::DeletedTopic;
@@ -58,8 +61,9 @@ pub use groups::replicated::offsets::{CommittedOffset, OffsetKey};
 pub use groups::replicated::{ReplayError, ReplicatedState};
 pub use groups::response::{Caller, Completed, Effects, Response};
 pub use groups::share::offsets::StateChange;
+pub use groups::streams::requests::{StreamsHeartbeat, WAITING_INTERVAL_MS};
 pub use groups::topics::{Topic, Topics};
-pub use names::{GroupId, MemberId, TopicName, TransactionalId};
+pub use names::{GroupId, MemberId, SubtopologyId, TopicName, TransactionalId};
 pub use partition::partition_for;
 pub use record::Record;
 pub use waiter::WaiterId;

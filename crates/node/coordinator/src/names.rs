@@ -44,6 +44,8 @@ name! {
     /// The id that the coordinator gave a member: client id or instance id, a hyphen and a UUID.
     MemberId;
     TopicName;
+    /// The id of a part of a streams group's topology.
+    SubtopologyId;
     /// The name that a producer keeps over restarts, `transactional.id`; never empty.
     TransactionalId;
 }

@@ -51,6 +51,7 @@ fn write(start_offset: i64, batches: &[StateBatch]) -> StateRequest {
         start_offset,
         delivery_complete_count: 0,
         batches: batches.to_vec(),
+        lineage: Vec::new(),
     })
 }
 
@@ -212,6 +213,10 @@ fn the_state_of_a_deleted_topic_is_deleted() {
     let effects = harness.coordinator.retain_topics(harness.now, |id| id == key(1).topic_id);
     harness.carry_out(effects);
     harness.commit();
+    harness.pass(1_000);
+    harness.commit();
+    harness.pass(1_000);
+    assert_eq!(harness.log_start, 3, "the tombstone is pruned too");
     harness.reload();
     assert_eq!((harness.state(1).state_epoch, harness.state(2)), (2, ShareState::default()));
 }

@@ -11,8 +11,7 @@ use crate::error::Result;
 const NO_CLASSES: &str = "a Java class cannot be loaded";
 
 /// Keys, each with its only supported value and the reason.
-const FIXED: [(&str, &str, &str); 6] = [
-    ("group.protocol", "classic", "streams groups (KIP-1071) are not supported; use classic"),
+const FIXED: [(&str, &str, &str); 5] = [
     ("dsl.store.format", "default", "stores with headers are not supported; use DEFAULT"),
     ("config.providers", "", "variables are not resolved; set the values with Config::set"),
     ("task.assignor.class", "", NO_CLASSES),

@@ -26,6 +26,14 @@ const TAG_COUNT_MAX: usize = 5;
 const TAG_KEY_LENGTH_MAX: usize = 20;
 const TAG_VALUE_LENGTH_MAX: usize = 30;
 
+/// The keys with which the leader of a classic group assigns tasks.
+const OF_THE_LEADER: [&str; 4] = [
+    "acceptable.recovery.lag",
+    "max.warmup.replicas",
+    "num.standby.replicas",
+    "probing.rebalance.interval.ms",
+];
+
 #[derive(Clone)]
 pub(crate) struct Settings {
     pub(crate) task: TaskSettings,
@@ -70,13 +78,16 @@ impl Settings {
         let is_exactly_once = values.choice("processing.guarantee", &guarantees)? == Some(true);
         let commit_interval_ms = if is_exactly_once { 100 } else { 30_000 };
         let client_id = values.text("client.id");
+        // Before the clients, which have a key of the same name.
+        let protocols = [("classic", false), ("streams", true)];
+        let is_streams_group = values.choice("group.protocol", &protocols)? == Some(true);
         let clients = Clients::read(values, is_exactly_once)?;
         let deprecated_cache_bytes = values.number("cache.max.bytes.buffering", 10 << 20, 0)?;
         let state_age_max_ms: i64 = values.number("state.cleanup.dir.max.age.ms", -1, -1)?;
         let default_state_dir = || std::env::temp_dir().join("kafka-streams");
         let mut settings = Self {
             task: task(values, config.handlers.clone(), &properties(&clients.producer))?,
-            group: group(values, application_id, &clients.main_consumer)?,
+            group: group(values, application_id, is_streams_group, &clients.main_consumer)?,
             metrics: metrics(values)?,
             is_exactly_once,
             thread_count: values.number("num.stream.threads", 1, 1)?,
@@ -230,14 +241,25 @@ fn read_handler(
     Ok(())
 }
 
-fn group(values: &mut Values, application_id: &str, consumer: &Pairs) -> Result<GroupSettings> {
+fn group(
+    values: &mut Values,
+    application_id: &str,
+    is_streams_group: bool,
+    consumer: &Pairs,
+) -> Result<GroupSettings> {
     let name = "replication.factor";
     let replication_factor = values.number(name, -1, -1)?;
     if replication_factor == 0 {
         return Err(invalid(name, "0", "use a positive number, or -1 for the broker's default"));
     }
     let retention = "windowstore.changelog.additional.retention.ms";
+    for name in OF_THE_LEADER.iter().filter(|_| is_streams_group) {
+        if values.text(name).is_some() {
+            values.ignore(name, "with group.protocol=streams, the group's configuration decides");
+        }
+    }
     Ok(GroupSettings {
+        is_streams_group,
         application_id: application_id.to_owned(),
         endpoint: endpoint(values)?,
         rack: consumer.get("client.rack").filter(|rack| !rack.is_empty()).cloned(),

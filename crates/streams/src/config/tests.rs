@@ -103,11 +103,18 @@ fn a_handler_in_code_replaces_a_custom_class() {
 }
 
 #[test]
+fn the_group_protocol_is_not_taken_for_that_of_a_consumer() {
+    let config = Config::new("broker:9092").set("group.protocol", "streams");
+    let settings = Settings::read(&config, "app").unwrap();
+    assert!(settings.group.is_streams_group && settings.warnings.is_empty());
+}
+
+#[test]
 fn incompatible_and_invalid_values_are_refused_by_name() {
     for (name, value) in [
         ("application.id", "other"),
         ("bootstrap.servers", " "),
-        ("group.protocol", "streams"),
+        ("group.protocol", "consumer"),
         ("upgrade.from", "2.3"),
         ("upgrade.from", "3.4"),
         ("processing.guarantee", "exactly_once"),

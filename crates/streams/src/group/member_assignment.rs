@@ -26,8 +26,7 @@ use super::wire::{
 use crate::error::{BoxError, Error, ErrorKind, Result};
 use crate::record::TaskId;
 
-/// Input partitions by the `application.server` of a process.
-pub(crate) type Hosts = BTreeMap<(String, u16), BTreeSet<TopicPartition>>;
+pub(crate) use client::group::streams::Hosts;
 
 /// Input partitions by task.
 pub(super) type Inputs = BTreeMap<TaskId, BTreeSet<TopicPartition>>;

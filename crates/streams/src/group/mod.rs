@@ -1,14 +1,16 @@
-//! Java's classic `stream` group protocol, as a member and as the leader.
+//! Group membership: Java's classic `stream` protocol, as a member and as the leader, and streams
+//! groups (KIP-1071), whose coordinator does the leader's work.
 //!
-//! The protocol is cooperative: a member keeps its tasks during a rebalance, gives up the tasks
-//! that its new assignment lacks, and must then rejoin. Only version 11 (Kafka 3.2 and later) is
-//! supported.
+//! The classic protocol is cooperative: a member keeps its tasks during a rebalance, gives up the
+//! tasks that its new assignment lacks, and must then rejoin. Only version 11 (Kafka 3.2 and later)
+//! is supported.
 //!
 //! Not the job of this module: choosing the assignment (`assignment`) and running tasks.
 
 mod leader;
 mod member_assignment;
 mod settings;
+pub(crate) mod streams_group;
 mod streams_protocol;
 mod subscription;
 mod topics;

@@ -8,6 +8,8 @@ use std::time::Duration;
 pub(crate) struct GroupSettings {
     /// `application.id`, which is also the group id.
     pub(crate) application_id: String,
+    /// Whether `group.protocol` is `streams`.
+    pub(crate) is_streams_group: bool,
     /// `application.server`.
     pub(crate) endpoint: Option<(String, u16)>,
     /// `client.rack`.

@@ -4,6 +4,7 @@
 //! Invariants:
 //! - Every request is sent after the call began, so no result comes from a cache.
 //! - A topic id that differs from that of a store or a committed offset is confirmed.
+//! - So is each leader: a former leader would end the restoration before committed records.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -94,6 +95,8 @@ impl Lister {
         let expected = expected_ids(positions, &committed, &cluster_id);
         let metadata = self.0.cluster().refresh_confirmed(&expected).await?;
         metadata.check_confirmed()?;
+        self.0.cluster().confirm_leaders(partitions).await;
+        let latest = self.0.cluster().metadata();
         remove_former(&mut committed, &cluster_id, |name| metadata.topic(name).map(|it| it.id));
         let (mut topic_ids, mut past_epochs) = (Vec::new(), BTreeMap::new());
         let mut rolled_back = BTreeSet::new();
@@ -101,7 +104,8 @@ impl Lister {
             let code = metadata.topic_error(name).unwrap_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
             let topic = metadata.topic(name).ok_or_else(|| topic_error(name, code))?;
             topic_ids.push(u128::from_be_bytes(*topic.id.as_bytes()));
-            let current = topic.partition(*index).map(|it| it.leader_epoch);
+            let confirmed = latest.topic_by_id(topic.id).unwrap_or(topic);
+            let current = confirmed.partition(*index).map(|it| it.leader_epoch);
             let next = position.offsets.get(index);
             let stored = next.and_then(|next| next.leader_epoch);
             // The brokers were restored from a backup.

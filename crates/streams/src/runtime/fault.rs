@@ -32,7 +32,7 @@ impl From<Error> for Fault {
 
 /// Whether the cluster is unavailable, or has fenced this producer or this generation.
 pub(super) fn is_recoverable(error: &client::Error) -> bool {
-    const FENCED: [ErrorCode; 10] = [
+    const FENCED: [ErrorCode; 11] = [
         ErrorCode::ILLEGAL_GENERATION,
         ErrorCode::INVALID_PRODUCER_EPOCH,
         ErrorCode::INVALID_PRODUCER_ID_MAPPING,
@@ -40,6 +40,7 @@ pub(super) fn is_recoverable(error: &client::Error) -> bool {
         ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER,
         ErrorCode::PRODUCER_FENCED,
         ErrorCode::REBALANCE_IN_PROGRESS,
+        ErrorCode::STALE_MEMBER_EPOCH,
         ErrorCode::TRANSACTION_ABORTABLE,
         ErrorCode::UNKNOWN_MEMBER_ID,
         ErrorCode::UNKNOWN_PRODUCER_ID,

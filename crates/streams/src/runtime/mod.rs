@@ -24,6 +24,7 @@ mod held;
 mod horizons;
 mod instance;
 mod local_state;
+mod member;
 mod memory;
 mod meters;
 mod offset_fetcher;

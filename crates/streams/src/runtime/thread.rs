@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 use std::pin::pin;
-use std::sync::{Arc, Mutex};
+use std::sync::Arc;
 use std::time::Duration;
 
-use client::group::{GroupOffsets, Member, MemberEvent};
+use client::group::{GroupOffsets, MemberEvent};
 use client::{Consumer, GroupMetadata, TopicPartition};
 use protocol::sync::lock;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
@@ -22,13 +22,14 @@ use super::active::{self, Close, Connections};
 use super::fault::Fault;
 use super::feeder::Feeder;
 use super::local_state::Role;
+use super::member::{Member, Owned};
 use super::meters::{ThreadMeters, ThreadState};
 use super::offset_fetcher::OffsetFetcher;
 use super::shared::Shared;
 use super::status::Rebalancing;
 use super::writer::{Membership, Writer};
 use crate::error::{Error, Result};
-use crate::group::{LeaderError, LocalTasks, MemberAssignment, StreamsProtocol};
+use crate::group::MemberAssignment;
 use crate::record::TaskId;
 use crate::restore::Mode;
 
@@ -45,9 +46,7 @@ pub(super) struct Thread {
     transactional_id: String,
     meters: Arc<ThreadMeters>,
     member: Member,
-    leader_error: LeaderError,
-    /// The input partitions of the active tasks, for the next join.
-    owned: Arc<Mutex<BTreeSet<TopicPartition>>>,
+    owned: Owned,
     membership: Membership,
     /// Held from the start of a rebalance to its assignment.
     joining: Option<(OwnedMutexGuard<GroupMetadata>, Rebalancing)>,
@@ -70,28 +69,9 @@ struct TaskHandle {
 impl Thread {
     /// Starts to join the group. `number` counts from 1.
     pub(super) fn new(shared: &Arc<Shared>, number: usize) -> Result<Self> {
-        let Shared { cluster, plan, settings, local_state, .. } = &**shared;
-        let owned = Arc::<Mutex<BTreeSet<TopicPartition>>>::default();
-        let (of_protocol, state) = (Arc::clone(&owned), Arc::clone(local_state));
-        let local_tasks = Arc::new(move || LocalTasks {
-            owned: lock(&of_protocol).clone(),
-            offset_sums: state.offset_sums(),
-        });
-        let process_id = local_state.directory.process_id();
-        let layout = plan.layout();
-        // Only the group's leader creates them, with their partition counts and cleanup policies.
-        let internal_topics = layout.changelog_topics().chain(layout.repartition_topics.keys());
-        cluster.disable_auto_creation(internal_topics.cloned());
-        let protocol = StreamsProtocol::new(
-            cluster,
-            &settings.admin_properties(),
-            Arc::new(layout),
-            settings.group.clone(),
-            process_id,
-            local_tasks,
-        )?;
-        let leader_error = protocol.leader_error();
-        let member = Member::join(cluster, &settings.member_properties(number), protocol)?;
+        let Shared { cluster, plan, .. } = &**shared;
+        let owned = Owned::default();
+        let member = Member::join(shared, number, &owned)?;
         let membership = Membership::new(member.group_metadata().into());
         let guard = Arc::clone(&membership).try_lock_owned().expect("the lock is new");
         let uuid = &shared.meters.process_id;
@@ -100,7 +80,6 @@ impl Thread {
             transactional_id: format!("{}-{uuid}-{number}", plan.topology.application_id),
             meters: Arc::new(shared.meters.thread(number, cluster.wall_ms())),
             member,
-            leader_error,
             owned,
             membership,
             joining: Some((guard, shared.status.rebalancing())),
@@ -165,7 +144,7 @@ impl Thread {
             };
             match handled {
                 Ok(()) => {}
-                Err(Fault::Fatal(error)) => return self.leader_error.take().unwrap_or(error),
+                Err(Fault::Fatal(error)) => return self.member.leader_error().unwrap_or(error),
                 Err(Fault::Recoverable(error)) => {
                     tracing::warn!("Restarting all tasks from their last commit: {error}");
                     self.abandon_tasks().await;
@@ -175,16 +154,17 @@ impl Thread {
         }
     }
 
-    async fn handle(&mut self, event: client::Result<MemberEvent>) -> Result<(), Fault> {
+    async fn handle(
+        &mut self,
+        event: Result<MemberEvent<(i32, MemberAssignment)>, Fault>,
+    ) -> Result<(), Fault> {
         match event? {
             MemberEvent::Rebalancing => self.suspend_commits().await,
             MemberEvent::Lost => {
                 tracing::warn!("Removed from the group: closing all tasks without a commit");
                 self.abandon_tasks().await;
             }
-            MemberEvent::Assigned(assignment) => {
-                let generation_id = assignment.generation_id;
-                let assignment = MemberAssignment::decode(&assignment.data)?;
+            MemberEvent::Assigned((generation_id, assignment)) => {
                 self.suspend_commits().await;
                 let (mut membership, rebalancing) = self.joining.take().expect("it was just set");
                 // If the membership was lost meanwhile, the member's own generation is -1, with
@@ -256,8 +236,8 @@ impl Thread {
         self.publish_owned();
         self.meters.set_state(ThreadState::PartitionsAssigned);
         let delay_ms = next_rebalance_ms.map(|it| it.saturating_sub(self.shared.cluster.wall_ms()));
-        // The new owners of revoked tasks get them in the next generation.
-        let delay_ms = if has_revoked { Some(0) } else { delay_ms };
+        // In a classic group, the new owners of revoked tasks get them in the next generation.
+        let delay_ms = if has_revoked && self.member.is_classic() { Some(0) } else { delay_ms };
         let delay = delay_ms.map(|ms| Duration::from_millis(ms.max(0).unsigned_abs()));
         self.next_rebalance = delay.and_then(|delay| Instant::now().checked_add(delay));
         Ok(())

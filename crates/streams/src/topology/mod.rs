@@ -7,6 +7,7 @@
 //! the sub-topologies and thereby the task ids, exactly as in Java.
 
 mod describe;
+mod group_nodes;
 mod mermaid;
 mod nodes;
 mod plan;

@@ -27,8 +27,10 @@ pub mod reassign_partitions;
 mod reset_options;
 pub mod share_groups;
 pub mod streams_application_reset;
+pub mod streams_groups;
 pub mod topics;
 pub mod transactions;
+mod typed_groups;
 pub mod verifiable_consumer;
 pub mod verifiable_producer;
 

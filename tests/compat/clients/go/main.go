@@ -41,6 +41,9 @@ func run(ctx context.Context, arguments []string) error {
 	if len(arguments) == 2 && arguments[1] == copierCommand {
 		return serveCopier(ctx, arguments[0])
 	}
+	if len(arguments) == 3 && arguments[0] == workerCommand {
+		return runWorker(ctx, arguments[1], arguments[2])
+	}
 	if len(arguments) != 1 {
 		return fmt.Errorf("run scenarios: name the node, such as 127.0.0.1:9092")
 	}

@@ -45,6 +45,8 @@ const CONNECT_MEMORY: Row = ("resident_mib", "resident memory, MiB", 0);
 const CONNECT_FILES: &[Row] =
     &[("cpu_us", "CPU per record, µs", 2), ("per_s", "records per second", 0), CONNECT_MEMORY];
 
+const QUEUE: &[Row] = &[("cpu_us", "CPU per record, µs", 2), ("per_s", "records per second", 0)];
+
 const ZOOKEEPER_REQUESTS: &[Row] = &[
     ("cpu_us", "CPU per request, µs", 1),
     ("per_s", "requests per second", 0),
@@ -348,6 +350,19 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
             CONNECT_MEMORY,
         ],
     ),
+    ("groups-batches", QUEUE),
+    ("groups-single", QUEUE),
+    ("groups-latency", &[("p50_ms", "p50, ms", 2), ("p99_ms", "p99, ms", 2)]),
+    (
+        "groups-backlog",
+        &[("per_s", "jobs per second", 0), ("ideal_percent", "of the ideal rate, %", 0)],
+    ),
+    ("groups-failover", &[("max_ms", "longest pause, ms", 0)]),
+    (
+        "groups-idle",
+        &[("cpu_percent", "CPU, % of one core", 1), ("kib", "memory per share partition, KiB", 1)],
+    ),
+    ("groups-streams", &[("cpu_ms", "CPU, ms", 0), ("settle_s", "time to settle, s", 1)]),
     ("zookeeper-read", ZOOKEEPER_REQUESTS),
     ("zookeeper-write", ZOOKEEPER_REQUESTS),
     (

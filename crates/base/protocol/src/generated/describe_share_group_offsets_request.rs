@@ -53,23 +53,33 @@ pub struct DescribeShareGroupOffsetsRequestGroup<'a> {
     pub group_id: Cow<'a, str>,
     /// Every version; may be null; default empty.
     pub topics: Option<Vec<DescribeShareGroupOffsetsRequestTopic<'a>>>,
+    /// Every version; tag 19276.
+    pub only_windows: bool,
 }
 
 impl Default for DescribeShareGroupOffsetsRequestGroup<'_> {
     fn default() -> Self {
-        Self { group_id: Default::default(), topics: Some(Vec::new()) }
+        Self { group_id: Default::default(), topics: Some(Vec::new()), only_windows: false }
     }
 }
 
 impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
     fn decode(reader: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let decoded = Self {
+        let mut decoded = Self {
             group_id: reader.text(true)?,
             topics: reader.nullable_array(true, |reader| {
                 DescribeShareGroupOffsetsRequestTopic::decode(reader, version)
             })?,
+            only_windows: false,
         };
-        reader.skip_tagged_fields(true)?;
+        let mut tagged_fields = reader.tagged_fields()?;
+        while tagged_fields.next(reader, |tag, reader| {
+            match tag {
+                19276 => decoded.only_windows = reader.bool()?,
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })? {}
         Ok(decoded)
     }
 
@@ -79,7 +89,13 @@ impl<'a> DescribeShareGroupOffsetsRequestGroup<'a> {
         for element in self.topics.iter().flatten() {
             element.encode(writer, version)?;
         }
-        writer.put_unsigned_varint(0);
+        writer.put_unsigned_varint(u32::from(self.only_windows));
+        if self.only_windows {
+            writer.put_tagged_field(19276, |writer| {
+                writer.put_bool(self.only_windows);
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

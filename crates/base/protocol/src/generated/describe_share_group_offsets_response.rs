@@ -63,19 +63,32 @@ pub struct DescribeShareGroupOffsetsResponseGroup<'a> {
     pub error_code: ErrorCode,
     /// Every version; may be null; default null.
     pub error_message: Option<Cow<'a, str>>,
+    /// Every version; tag 19276.
+    pub windows: Vec<Window<'a>>,
 }
 
 impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
     fn decode(reader: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let decoded = Self {
+        let mut decoded = Self {
             group_id: reader.text(true)?,
             topics: reader.array(true, |reader| {
                 DescribeShareGroupOffsetsResponseTopic::decode(reader, version)
             })?,
             error_code: ErrorCode(reader.i16()?),
             error_message: reader.nullable_text(true)?,
+            windows: Vec::new(),
         };
-        reader.skip_tagged_fields(true)?;
+        let mut tagged_fields = reader.tagged_fields()?;
+        while tagged_fields.next(reader, |tag, reader| {
+            match tag {
+                19276 => {
+                    decoded.windows =
+                        reader.array(true, |reader| Window::decode(reader, version))?
+                }
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })? {}
         Ok(decoded)
     }
 
@@ -87,7 +100,16 @@ impl<'a> DescribeShareGroupOffsetsResponseGroup<'a> {
         }
         writer.put_error_code(self.error_code);
         writer.put_str(self.error_message.as_deref(), true)?;
-        writer.put_unsigned_varint(0);
+        writer.put_unsigned_varint(u32::from(!self.windows.is_empty()));
+        if !self.windows.is_empty() {
+            writer.put_tagged_field(19276, |writer| {
+                writer.put_length(Some(self.windows.len()), true)?;
+                for element in &self.windows {
+                    element.encode(writer, version)?;
+                }
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -181,6 +203,67 @@ impl<'a> DescribeShareGroupOffsetsResponsePartition<'a> {
         }
         writer.put_error_code(self.error_code);
         writer.put_str(self.error_message.as_deref(), true)?;
+        writer.put_unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`DescribeShareGroupOffsetsResponse`], every version.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Window<'a> {
+    /// Every version.
+    pub topic_name: Cow<'a, str>,
+    /// Every version.
+    pub partition_index: i32,
+    /// Every version.
+    pub locked_count: i64,
+    /// Every version.
+    pub redelivery_count: i64,
+    /// Every version.
+    pub dead_letter_count: i64,
+    /// Every version; default -1.
+    pub blocking_offset: i64,
+    /// Every version; may be null; default null.
+    pub blocking_member_id: Option<Cow<'a, str>>,
+}
+
+impl Default for Window<'_> {
+    fn default() -> Self {
+        Self {
+            topic_name: Default::default(),
+            partition_index: 0,
+            locked_count: 0,
+            redelivery_count: 0,
+            dead_letter_count: 0,
+            blocking_offset: -1,
+            blocking_member_id: None,
+        }
+    }
+}
+
+impl<'a> Window<'a> {
+    fn decode(reader: &mut Reader<'a>, _version: i16) -> Result<Self, DecodeError> {
+        let decoded = Self {
+            topic_name: reader.text(true)?,
+            partition_index: reader.i32()?,
+            locked_count: reader.i64()?,
+            redelivery_count: reader.i64()?,
+            dead_letter_count: reader.i64()?,
+            blocking_offset: reader.i64()?,
+            blocking_member_id: reader.nullable_text(true)?,
+        };
+        reader.skip_tagged_fields(true)?;
+        Ok(decoded)
+    }
+
+    fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        writer.put_str(Some(&self.topic_name), true)?;
+        writer.put_i32(self.partition_index);
+        writer.put_i64(self.locked_count);
+        writer.put_i64(self.redelivery_count);
+        writer.put_i64(self.dead_letter_count);
+        writer.put_i64(self.blocking_offset);
+        writer.put_str(self.blocking_member_id.as_deref(), true)?;
         writer.put_unsigned_varint(0);
         Ok(())
     }

@@ -91,19 +91,32 @@ pub struct PartitionResult<'a> {
     pub start_offset: i64,
     /// Every version.
     pub state_batches: Vec<StateBatch>,
+    /// Every version; tag 19276.
+    pub lineage: Vec<EpochStart>,
 }
 
 impl<'a> PartitionResult<'a> {
     fn decode(reader: &mut Reader<'a>, version: i16) -> Result<Self, DecodeError> {
-        let decoded = Self {
+        let mut decoded = Self {
             partition: reader.i32()?,
             error_code: ErrorCode(reader.i16()?),
             error_message: reader.nullable_text(true)?,
             state_epoch: reader.i32()?,
             start_offset: reader.i64()?,
             state_batches: reader.array(true, |reader| StateBatch::decode(reader, version))?,
+            lineage: Vec::new(),
         };
-        reader.skip_tagged_fields(true)?;
+        let mut tagged_fields = reader.tagged_fields()?;
+        while tagged_fields.next(reader, |tag, reader| {
+            match tag {
+                19276 => {
+                    decoded.lineage =
+                        reader.array(true, |reader| EpochStart::decode(reader, version))?
+                }
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })? {}
         Ok(decoded)
     }
 
@@ -117,7 +130,16 @@ impl<'a> PartitionResult<'a> {
         for element in &self.state_batches {
             element.encode(writer, version)?;
         }
-        writer.put_unsigned_varint(0);
+        writer.put_unsigned_varint(u32::from(!self.lineage.is_empty()));
+        if !self.lineage.is_empty() {
+            writer.put_tagged_field(19276, |writer| {
+                writer.put_length(Some(self.lineage.len()), true)?;
+                for element in &self.lineage {
+                    element.encode(writer, version)?;
+                }
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }
@@ -152,6 +174,30 @@ impl StateBatch {
         writer.put_i64(self.last_offset);
         writer.put_i8(self.delivery_state);
         writer.put_i16(self.delivery_count);
+        writer.put_unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ReadShareGroupStateResponse`], version 0.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct EpochStart {
+    /// Every version.
+    pub leader_epoch: i32,
+    /// Every version.
+    pub start_offset: i64,
+}
+
+impl EpochStart {
+    fn decode(reader: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let decoded = Self { leader_epoch: reader.i32()?, start_offset: reader.i64()? };
+        reader.skip_tagged_fields(true)?;
+        Ok(decoded)
+    }
+
+    fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        writer.put_i32(self.leader_epoch);
+        writer.put_i64(self.start_offset);
         writer.put_unsigned_varint(0);
         Ok(())
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use broker::metadata_records::MetadataLogError;
 use config::{BrokerConfig, topic_warnings};
-use metadata::features::{METADATA_VERSION, STREAMS_VERSION, supported_ranges};
+use metadata::features::{METADATA_VERSION, supported_ranges};
 use metadata::image::{MetadataImage, ResourceKind};
 
 use super::report::{Area, Report};
@@ -33,7 +33,6 @@ pub(super) fn check(config: &BrokerConfig, report: &mut Report) -> Option<Metada
 
 fn judge(image: &MetadataImage, area: &mut Area<'_>) {
     check_features(image, area);
-    check_groups(image, area);
     check_topics(image, area);
     for broker in image.cluster().brokers().filter(|broker| broker.is_migrating_zk_broker) {
         area.warning(format_args!(
@@ -77,25 +76,6 @@ fn check_features(image: &MetadataImage, area: &mut Area<'_>) {
     area.ok(format_args!("feature levels: {}", supported.join(", ")));
 }
 
-/// The groups themselves are in `__consumer_offsets`, of which a node has only a part.
-fn check_groups(image: &MetadataImage, area: &mut Area<'_>) {
-    if image.features().level(STREAMS_VERSION) > 0 {
-        area.differs(format_args!(
-            "streams groups are enabled, but not served; `kafka-groups --list` shows whether there \
-             are any"
-        ));
-    }
-    let groups = image.configs().resources().filter(|(it, _)| it.kind == ResourceKind::GROUP);
-    for (group, own) in groups {
-        if own.get("errors.deadletterqueue.topic.name").is_some_and(|name| !name.is_empty()) {
-            area.warning(format_args!(
-                "share group {:?} has a dead-letter topic, which Klamm does not write to",
-                group.name
-            ));
-        }
-    }
-}
-
 fn check_topics(image: &MetadataImage, area: &mut Area<'_>) {
     let mut tiered = Vec::new();
     let topics = image.configs().resources().filter(|(it, _)| it.kind == ResourceKind::TOPIC);
@@ -134,14 +114,8 @@ mod tests {
         };
         let records = [
             level(METADATA_VERSION, 30),
-            level(STREAMS_VERSION, 1),
+            level("streams.version", 1),
             level("group.version", 9),
-            MetadataRecord::Config(ConfigRecord {
-                resource_type: ResourceKind::GROUP.0,
-                resource_name: "jobs".into(),
-                name: "errors.deadletterqueue.topic.name".into(),
-                value: Some("dlq.jobs".into()),
-            }),
             MetadataRecord::Config(ConfigRecord {
                 resource_type: ResourceKind::TOPIC.0,
                 resource_name: "archive".into(),
@@ -161,10 +135,8 @@ mod tests {
         let text = report.text();
         for expected in [
             "REFUSED   m: the feature level group.version=9 is not supported\n",
-            "WARNING   m: share group \"jobs\" has a dead-letter topic",
             "these topics cannot be read: archive\n",
             "WARNING   m: ACLs with an address range, such as 10.0.0.0/8",
-            "DIFFERS   m: streams groups are enabled",
             "OK        m: feature levels: metadata.version=4.3-IV0, streams.version=1\n",
         ] {
             assert!(text.contains(expected), "{expected}: {text}");

@@ -33,6 +33,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
             state_epoch: state.state_epoch,
             start_offset: state.start_offset,
             state_batches: state.batches.iter().map(Into::into).collect(),
+            lineage: state.lineage.iter().map(Into::into).collect(),
         },
         |topics| {
             let results = topics

@@ -25,6 +25,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                     start_offset: it.start_offset,
                     delivery_complete_count: it.delivery_complete_count,
                     batches: it.state_batches.iter().map(Into::into).collect(),
+                    lineage: it.lineage.iter().map(Into::into).collect(),
                 }),
             )
         });

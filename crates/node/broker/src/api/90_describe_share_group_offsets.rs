@@ -5,6 +5,7 @@
 //!   not describe are left out.
 //! - A group, topic or partition that is named several times is described once.
 //! - A share coordinator that does not respond gives an error. Kafka reports no start offset then.
+//! - With `OnlyWindows`, the response has only the windows that this broker serves.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -12,6 +13,7 @@ use std::time::Duration;
 
 use coordinator::share_state::{SharePartitionKey, ShareState, StateRequest};
 use coordinator::{Coordinator, GroupId};
+use futures_util::future::join_all;
 use metadata::topic_names::SHARE_GROUP_STATE;
 use net::request_context::RequestContext;
 use net::server::Handled;
@@ -45,7 +47,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let request: DescribeShareGroupOffsetsRequest<'_> = call.decode()?;
     let (context, throttle_time_ms) = (call.context.clone(), call.throttle_time_ms());
     let mut selections: BTreeMap<GroupId, Option<Selection>> = BTreeMap::new();
-    for group in request.groups {
+    let (of_windows, of_offsets): (Vec<_>, _) =
+        request.groups.into_iter().partition(|group| group.only_windows);
+    let ids: BTreeSet<GroupId> = of_windows.iter().map(|it| (*it.group_id).into()).collect();
+    let mut groups = Vec::from_iter(ids.iter().map(|id| describe_windows(&broker, &context, id)));
+    for group in of_offsets {
         let selection =
             selections.entry((*group.group_id).into()).or_insert(Some(Selection::new()));
         match (selection, group.topics) {
@@ -61,16 +67,14 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         }
     }
     Ok(later(context.clone(), call.throttle, async move {
-        let mut groups = Vec::new();
         for (id, selection) in selections {
             let mut entry = GroupEntry { group_id: id.to_string().into(), ..GroupEntry::default() };
             match select(&broker, &context, &id, selection).await? {
                 Ok(selection) => {
-                    for (name, partitions) in selection {
-                        entry
-                            .topics
-                            .push(describe_topic(&broker, &context, &id, name, partitions).await);
-                    }
+                    let topics = selection.into_iter().map(|(name, partitions)| {
+                        describe_topic(&broker, &context, &id, name, partitions)
+                    });
+                    entry.topics = join_all(Vec::from_iter(topics)).await;
                 }
                 Err(error_code) => entry.error_code = error_code,
             }
@@ -78,6 +82,22 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         }
         Ok(DescribeShareGroupOffsetsResponse { throttle_time_ms, groups })
     }))
+}
+
+fn describe_windows(
+    broker: &Broker,
+    context: &RequestContext,
+    id: &GroupId,
+) -> GroupEntry<'static> {
+    let mut entry = GroupEntry { group_id: id.to_string().into(), ..GroupEntry::default() };
+    match check_group(broker, context, Operation::Describe, id.as_str()) {
+        Ok(()) => entry.windows = broker.shares.windows(id),
+        Err(error_code) => entry.error_code = error_code,
+    }
+    entry.windows.retain(|it| {
+        broker.authorise_silently(context, Operation::Describe, Resource::Topic(&it.topic_name))
+    });
+    entry
 }
 
 /// The partitions to describe: those of the request, or else all that are initialized.

@@ -160,6 +160,13 @@ mod share_group_heartbeat;
 mod share_groups;
 mod share_sessions;
 mod share_state;
+#[path = "89_streams_group_describe.rs"]
+mod streams_group_describe;
+#[path = "88_streams_group_heartbeat.rs"]
+mod streams_group_heartbeat;
+#[path = "93_streams_group_topology_description_update.rs"]
+mod streams_group_topology_description_update;
+mod streams_groups;
 #[path = "14_sync_group.rs"]
 mod sync_group;
 mod transactional;
@@ -321,9 +328,15 @@ const BROKER: &[(ApiKey, Handler<Broker>)] = &[
     (ApiKey::WriteShareGroupState, handler!(write_share_group_state)),
     (ApiKey::DeleteShareGroupState, handler!(delete_share_group_state)),
     (ApiKey::ReadShareGroupStateSummary, handler!(read_share_group_state_summary)),
+    (ApiKey::StreamsGroupHeartbeat, handler!(streams_group_heartbeat)),
+    (ApiKey::StreamsGroupDescribe, handler!(streams_group_describe)),
     (ApiKey::DescribeShareGroupOffsets, handler!(describe_share_group_offsets)),
     (ApiKey::AlterShareGroupOffsets, handler!(alter_share_group_offsets)),
     (ApiKey::DeleteShareGroupOffsets, handler!(delete_share_group_offsets)),
+    (
+        ApiKey::StreamsGroupTopologyDescriptionUpdate,
+        handler!(streams_group_topology_description_update),
+    ),
     (ApiKey::UnregisterController, shared!(forwarded::unregister_controller)),
 ];
 

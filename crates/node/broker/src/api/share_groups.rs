@@ -8,7 +8,6 @@ use config::ShareGroupSettings;
 use coordinator::share_state::{SharePartitionKey, StateRequest};
 use coordinator::{Coordinator, Effects, GroupError, GroupId, StateChange, WaiterId};
 use metadata::features::SHARE_VERSION;
-use metadata::image::{ConfigResource, ResourceKind};
 use metadata::topic_names::SHARE_GROUP_STATE;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
@@ -21,6 +20,8 @@ use super::coordinated::own;
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 
+/// The level of `share.version`.
+const FIRST_WITH_DEAD_LETTERS: i16 = 2;
 /// The length of a UUID in its usual form.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
 
@@ -56,11 +57,11 @@ pub(super) fn check_member(
 }
 
 pub(super) fn settings_of(broker: &Broker, group: &str) -> ShareGroupSettings {
-    let published = broker.metadata.current();
-    let resource = ConfigResource { kind: ResourceKind::GROUP, name: group.to_owned() };
-    let own = published.image.configs().of(&resource);
-    let config = broker.config.current();
-    config.config().groups.share.of_group(|name| own?.get(name).map(String::as_str))
+    let (published, config) = (broker.metadata.current(), broker.config.current());
+    let mut settings = config.config().groups.share.of_group(published.group_values(group));
+    settings.has_dead_letter_topic &=
+        published.image.features().level(SHARE_VERSION) >= FIRST_WITH_DEAD_LETTERS;
+    settings
 }
 
 /// Has the group coordinator `begin` a change of a group's state, and carries the change out.

@@ -46,12 +46,12 @@ impl Acknowledgements {
         is_renewal: bool,
     ) -> impl Future<Output = Vec<(TopicIdPartition, Option<AcknowledgeFailure>)>> + Send + use<>
     {
-        let mut apply = |id, all: &[Acknowledgement]| {
+        let apply = |id, all: &[Acknowledgement], found: Result<&Arc<LocalPartition>, _>| {
             Acknowledgement::check_all(all, is_renewal).map_err(AcknowledgeFailure::Refused)?;
-            let partition = resolver.find(id).map_err(AcknowledgeFailure::Failed)?;
+            let partition = found.map_err(AcknowledgeFailure::Failed)?;
             match session.held(id) {
                 _ if all.is_empty() => Ok(None),
-                Some(share) if share.serves(&partition) => {
+                Some(share) if share.serves(partition) => {
                     share.acknowledge(settings, &session.member, all)
                 }
                 None if partition.is_leader() => {
@@ -60,10 +60,14 @@ impl Acknowledgements {
                 _ => Err(AcknowledgeFailure::Failed(ErrorCode::NOT_LEADER_OR_FOLLOWER)),
             }
         };
-        let applied: Vec<_> = self.0.iter().map(|(id, all)| (*id, apply(*id, all))).collect();
+        let applied = self.0.iter().map(|(id, all)| {
+            let found = resolver.find(*id);
+            (*id, apply(*id, all, found.as_ref().map_err(|error| *error)), found.ok())
+        });
+        let applied: Vec<_> = applied.collect();
         async move {
             let mut results = Vec::new();
-            for (id, applied) in applied {
+            for (id, applied, partition) in applied {
                 let failure = match applied {
                     Ok(Some(stored)) => {
                         let stored = stored.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER));
@@ -71,6 +75,9 @@ impl Acknowledgements {
                     }
                     other => other.err(),
                 };
+                if let Some(partition) = partition {
+                    partition.metrics().count_share_acknowledgement(failure.is_some());
+                }
                 results.push((id, failure));
             }
             results

@@ -32,7 +32,7 @@ async fn what_a_broker_was_not_given_the_controller_chooses() {
     let plane = ControlPlane::start(&formatted_disk().await).await;
     let broker = plane.running_broker().await;
     let creation = AutoTopicCreation::new(settings, plane.channel(), &Arc::default());
-    creation.begin(None, ["t"]);
+    creation.begin(None, ["t"].map(|name| creation.topic(name)));
     wait_until_ended(&creation).await;
     let published = plane.published().await;
     let topic = published.image.topics().by_name("t").unwrap();
@@ -68,7 +68,7 @@ async fn the_topics_of_other_coordinators_are_created_as_kafka_does_for_any_clie
     let plane = ControlPlane::start(&formatted_disk().await).await;
     let broker = plane.running_broker().await;
     let creation = creation(&plane);
-    creation.begin(None, [TRANSACTION_STATE, SHARE_GROUP_STATE]);
+    creation.begin(None, [TRANSACTION_STATE, SHARE_GROUP_STATE].map(|name| creation.topic(name)));
     wait_until_ended(&creation).await;
     let published = plane.published().await;
     let image = &published.image;
@@ -144,17 +144,17 @@ fn a_topic_that_cannot_be_created_is_news_once() {
 async fn topics_without_a_possible_name_or_enough_brokers_are_given_up() {
     let plane = ControlPlane::start(&formatted_disk().await).await;
     let creation = creation(&plane);
-    creation.begin(None, ["a b", "."]);
+    creation.begin(None, ["a b", "."].map(|name| creation.topic(name)));
     assert!(lock(&creation.under_way).is_empty());
     // No broker has registered.
-    creation.begin(None, ["orphan"]);
+    creation.begin(None, ["orphan"].map(|name| creation.topic(name)));
     wait_until_ended(&creation).await;
     let published = plane.published().await;
     assert!(published.image.topics().by_name("orphan").is_none());
     let refused = || creation.refusals.0.lock().unwrap().keys().cloned().collect::<Vec<_>>();
     assert_eq!(refused(), ["orphan"]);
     let broker = plane.running_broker().await;
-    creation.begin(None, ["orphan", "other"]);
+    creation.begin(None, ["orphan", "other"].map(|name| creation.topic(name)));
     wait_until_ended(&creation).await;
     let published = plane.published().await;
     let topic = published.image.topics().by_name("orphan").unwrap();

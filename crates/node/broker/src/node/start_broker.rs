@@ -243,8 +243,12 @@ impl Starting {
             &self.broker_connector(),
             &self.metadata,
         );
-        let shares =
-            Shares::new(&self.config, &self.environment, &self.broker_connector(), &self.metadata);
+        let shares = Shares::new(
+            &self.effective,
+            &self.environment,
+            &self.broker_connector(),
+            &self.metadata,
+        );
         (Arc::new(groups), Arc::new(transactions), Arc::new(shares))
     }
 

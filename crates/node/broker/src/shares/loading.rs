@@ -14,27 +14,31 @@ use protocol::ErrorCode;
 use protocol::generated::share::share_snapshot_value::StateBatch;
 use protocol::ids::{LeaderEpoch, Offset};
 use replica::Isolation;
-use replica::share::{SharePartition, is_marked, restart_offset};
+use replica::share::{LogHistory, SharePartition, ShareTotals};
 use tracing::warn;
 
-use super::partition::{LedShare, Life, Storing};
+use super::partition::{LedShare, Life};
 use crate::partitions::{LocalPartition, OffsetLookup, OffsetQuery};
 
 /// The backoff while a new leader does not know the end of its log yet (KIP-207).
 const OFFSET_BACKOFF: Duration = Duration::from_millis(50);
-/// The leader epoch of a read that fences no leader.
-const ANY_EPOCH: i32 = -1;
 
 impl LedShare {
     /// Loads the state, unless all sessions let go of the share partition first.
-    pub(super) async fn load(self: Arc<Self>, offset_reset: OffsetReset) {
+    pub(super) async fn load(self: Arc<Self>, offset_reset: OffsetReset, totals: ShareTotals) {
+        let clock = &self.owner.environment.clock;
+        let began_ms = clock.monotonic_ms();
         while Arc::strong_count(&self) > 1 && self.check_leadership() {
             match self.try_load(offset_reset).await {
-                Ok((core, storing)) => {
+                Ok((mut core, state_epoch)) => {
+                    self.owner.counters.count_load(clock.monotonic_ms() - began_ms);
+                    core.totals = totals;
                     let mut state = self.lock();
                     if let Life::Loading = state.life {
-                        state.life = Life::Active { core, storing };
+                        state.life = Life::Active { core, state_epoch };
                         state.notify_fetches();
+                        // The last leader may have left dead letters.
+                        self.change(&mut state, |_, _| ());
                     }
                     return;
                 }
@@ -47,77 +51,56 @@ impl LedShare {
         self.end_once(None);
     }
 
+    /// Returns the state epoch too.
     async fn try_load(
         &self,
         offset_reset: OffsetReset,
-    ) -> Result<(SharePartition, Storing), ErrorCode> {
+    ) -> Result<(SharePartition, i32), ErrorCode> {
         let stored = self.read_valid_state().await?;
-        // After a reset, Kafka's coordinator stores epoch 0 until the leader epoch changes.
-        let has_markers = self.served_epoch().await? == self.leader_epoch.0;
-        let storing = Storing { state_epoch: stored.state_epoch, has_markers };
-        let (partition, batches) = (self.led_partition()?, batches_of(&stored));
         let start_offset = match stored.start_offset {
-            ..0 => self.reset_offset(&partition, offset_reset).await?,
+            ..0 => self.reset_offset(&*self.led_partition()?, offset_reset).await?,
             offset => Offset(offset),
         };
-        let core = SharePartition::load(start_offset, &batches);
-        let write = core.first_write();
-        // An operator may have reset the group to an offset beyond the end.
-        let is_in_log = write.end_offset <= partition.log().log_end_offset();
-        drop(partition);
-        if stored.start_offset < 0 || has_markers && is_in_log && !is_marked(&batches) {
-            self.send(&self.request_of(&write, storing)).await?;
+        let now_ms = self.owner.environment.clock.monotonic_ms();
+        let core = SharePartition::load(now_ms, start_offset, &batches_of(&stored));
+        let update = self.update_of(&core.first_write(), stored.state_epoch)?;
+        if stored.start_offset < 0 || update.lineage != stored.lineage {
+            self.send(&StateRequest::Write(update)).await?;
         }
-        Ok((core, storing))
+        Ok((core, stored.state_epoch))
     }
 
     /// Reads the state, fences earlier leaders, and restarts a state that the log has lost.
     async fn read_valid_state(&self) -> StateResult {
-        // Fencing overwrites the served epoch. If this leader failed between that and the restart,
-        // the next could not tell that the state is stale, so it is checked first.
-        let stored = self.send(&StateRequest::Read { leader_epoch: ANY_EPOCH }).await?;
-        let (served_epoch, leader_epoch) = (self.served_epoch().await?, self.leader_epoch.0);
-        if served_epoch < leader_epoch {
-            self.restart_if_stale(&stored, served_epoch).await?;
-        }
         loop {
-            let stored = self.send(&StateRequest::Read { leader_epoch }).await?;
-            // Any earlier leader may have written meanwhile.
-            if !self.restart_if_stale(&stored, served_epoch.max(leader_epoch - 1)).await? {
+            let stored =
+                self.send(&StateRequest::Read { leader_epoch: self.leader_epoch.0 }).await?;
+            let lineage = stored.lineage.iter();
+            let lineage = lineage.map(|it| (LeaderEpoch(it.leader_epoch), Offset(it.start_offset)));
+            let (start, lineage) = (Offset(stored.start_offset), Vec::from_iter(lineage));
+            let history = self.log_history()?;
+            let Some(offset) = history.restart_offset(start, &batches_of(&stored), &lineage) else {
                 return Ok(stored);
-            }
+            };
+            let (id, group) = (&self.name, self.key.group.as_str());
+            warn!("{id} has lost records of share group {group:?}, which restarts at {offset}");
+            let (state_epoch, start_offset) = (stored.state_epoch, offset.0);
+            self.send(&StateRequest::Initialize { state_epoch, start_offset }).await?;
         }
     }
 
-    /// Returns whether the state was stale. It has no end marker afterwards.
-    async fn restart_if_stale(
-        &self,
-        stored: &ShareState,
-        served_epoch: i32,
-    ) -> Result<bool, ErrorCode> {
+    pub(super) fn log_history(&self) -> Result<LogHistory, ErrorCode> {
         let partition = self.led_partition()?;
-        let epoch_end = partition.log().end_offset_for_epoch(LeaderEpoch(served_epoch));
-        let end = epoch_end.map_or_else(|| partition.log().log_end_offset(), |(_, end)| end);
-        let Some(offset) = restart_offset(Offset(stored.start_offset), &batches_of(stored), end)
-        else {
-            return Ok(false);
+        let history = LogHistory {
+            epochs: partition.log().leader_epochs().iter().collect(),
+            start_offset: partition.log().log_start_offset(),
+            end_offset: partition.log().log_end_offset(),
         };
-        let (id, group) = (partition.topic_partition(), self.key.group.as_str());
-        warn!(
-            "{id} has lost its records from offset {end} on: share group {group:?} restarts \
-             at {offset}"
-        );
-        drop(partition);
-        let restart =
-            StateRequest::Initialize { state_epoch: stored.state_epoch, start_offset: offset.0 };
-        self.send(&restart).await.map(|_| true)
+        // A follower may have truncated the log meanwhile.
+        self.led_partition().map(|_| history)
     }
 
-    async fn served_epoch(&self) -> Result<i32, ErrorCode> {
-        Ok(self.send(&StateRequest::Summarize).await?.leader_epoch)
-    }
-
-    fn led_partition(&self) -> Result<Arc<LocalPartition>, ErrorCode> {
+    pub(super) fn led_partition(&self) -> Result<Arc<LocalPartition>, ErrorCode> {
         let partition = self.partition.upgrade().filter(|partition| self.is_led_in(partition));
         partition.ok_or(ErrorCode::NOT_LEADER_OR_FOLLOWER)
     }

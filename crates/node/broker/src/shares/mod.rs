@@ -11,6 +11,7 @@
 //! Invariant: a share partition is in memory while a session holds it or it has locks or pending
 //! writes. An idle one has no task and no timer.
 
+mod dead_letters;
 mod gauges;
 mod loading;
 mod log_batches;
@@ -19,17 +20,19 @@ mod reading;
 mod session;
 mod state_client;
 mod state_messages;
+mod status;
 mod storing;
 
 use std::sync::Arc;
 
-use config::BrokerConfig;
 use net::connector::Connector;
 
 use crate::broker_peers::BrokerPeers;
 use crate::coordinators::share_state::ShareCoordinators;
+use crate::effective_config::EffectiveConfig;
 use crate::environment::Environment;
 use crate::metadata_cache::MetadataCache;
+use dead_letters::DeadLetterTopics;
 use partition::SharePartitions;
 use session::Sessions;
 use state_client::StateClient;
@@ -50,17 +53,25 @@ impl Shares {
     /// # Panics
     /// Outside a tokio runtime.
     pub(crate) fn new(
-        config: &BrokerConfig,
+        effective: &Arc<EffectiveConfig>,
         environment: &Environment,
         connector: &Connector,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
+        let current = effective.current();
+        let config = current.config();
         let (listener, local) = (&config.listeners.inter_broker_name, config.node.id);
         let peers = |purpose| BrokerPeers::new(connector, metadata, listener, local, purpose);
         let coordinators = Arc::new(ShareCoordinators::new(config, environment));
         let state =
             StateClient::new(local, environment, metadata, &coordinators, peers("share-state"));
-        let partitions = SharePartitions::new(environment, &state);
+        let dead_letter_topics = DeadLetterTopics {
+            local,
+            metadata: Arc::clone(metadata),
+            config: Arc::clone(effective),
+            peers: peers("dead-letters"),
+        };
+        let partitions = SharePartitions::new(environment, &state, dead_letter_topics);
         let sessions = Sessions::new(config.groups.share.sessions_max, partitions);
         Self { coordinators, state, sessions, leaders: peers("share-lag") }
     }

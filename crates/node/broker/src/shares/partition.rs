@@ -5,32 +5,38 @@
 //!
 //! Invariants:
 //! - A share partition serves one leader epoch. Once it has ended, a new one loads the state again.
-//! - A task runs while the core has locks or unstored changes.
+//! - A task runs while the core has deadlines or unstored changes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, Weak};
 
 use config::ShareGroupSettings;
+use coordinator::GroupId;
 use coordinator::share_state::SharePartitionKey;
-use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
 use protocol::sync::lock;
+use protocol::topic::TopicPartition;
+use protocol::{ErrorCode, Uuid};
 use replica::share::{
-    Acknowledgement, AcknowledgementError, SharePartition, ShareSettings, WriteId,
+    Acknowledgement, AcknowledgementError, Blocker, SharePartition, ShareSettings, ShareTotals,
+    WriteId,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
-use super::gauges::AcknowledgementCounters;
+use super::dead_letters::DeadLetterTopics;
+use super::gauges::ShareCounters;
 use super::state_client::StateClient;
 use crate::environment::Environment;
+use crate::findings::RaisedFinding;
 use crate::partitions::{LocalPartition, RecordsListener};
 
 /// The share partitions in memory.
 pub(super) struct SharePartitions {
     pub(super) environment: Environment,
     pub(super) client: Arc<StateClient>,
-    pub(super) acknowledged: AcknowledgementCounters,
+    pub(super) dead_letter_topics: DeadLetterTopics,
+    pub(super) counters: ShareCounters,
     runtime: Handle,
     table: Mutex<BTreeMap<SharePartitionKey, Weak<LedShare>>>,
 }
@@ -38,6 +44,7 @@ pub(super) struct SharePartitions {
 /// One share partition.
 pub(crate) struct LedShare {
     pub(super) key: SharePartitionKey,
+    pub(super) name: TopicPartition,
     pub(super) leader_epoch: LeaderEpoch,
     /// Weak, because an abandoned session must not keep a deleted partition alive.
     pub(super) partition: Weak<LocalPartition>,
@@ -54,28 +61,29 @@ pub(super) struct State {
     /// As of the latest request.
     pub(super) settings: ShareSettings,
     pub(super) has_task: bool,
+    pub(super) is_writing_dead_letters: bool,
+    pub(super) blocker: Option<(Blocker, RaisedFinding)>,
     /// Acknowledgements that wait for their write, oldest first.
     pub(super) unstored: VecDeque<(WriteId, oneshot::Sender<Result<(), ErrorCode>>)>,
-    /// Fetches that wait for records to become available, with this partition's place in each.
-    pub(super) listeners: Vec<(Weak<RecordsListener>, usize)>,
+    /// The fetches in progress, and some that have ended.
+    pub(super) fetches: Vec<WaitingFetch>,
+}
+
+pub(super) struct WaitingFetch {
+    pub(super) member: Arc<str>,
+    pub(super) listener: Weak<RecordsListener>,
+    /// The place of this partition in the fetch.
+    pub(super) place: usize,
 }
 
 pub(super) enum Life {
     Loading,
     Active {
         core: SharePartition,
-        storing: Storing,
+        state_epoch: i32,
     },
     /// With the error for fetches; none if they can continue with a new share partition.
     Ended(Option<ErrorCode>),
-}
-
-/// The parameters of a share partition's writes.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Storing {
-    pub(super) state_epoch: i32,
-    /// Whether writes have an [end marker](replica::share::end_marker).
-    pub(super) has_markers: bool,
 }
 
 /// The reason why acknowledgements have failed.
@@ -86,11 +94,16 @@ pub(crate) enum AcknowledgeFailure {
 }
 
 impl SharePartitions {
-    pub(super) fn new(environment: &Environment, client: &Arc<StateClient>) -> Arc<Self> {
+    pub(super) fn new(
+        environment: &Environment,
+        client: &Arc<StateClient>,
+        dead_letter_topics: DeadLetterTopics,
+    ) -> Arc<Self> {
         Arc::new(Self {
             environment: environment.clone(),
             client: Arc::clone(client),
-            acknowledged: AcknowledgementCounters::default(),
+            dead_letter_topics,
+            counters: ShareCounters::default(),
             runtime: Handle::current(),
             table: Mutex::default(),
         })
@@ -98,6 +111,13 @@ impl SharePartitions {
 
     pub(super) fn all(&self) -> Vec<Arc<LedShare>> {
         lock(&self.table).values().filter_map(Weak::upgrade).collect()
+    }
+
+    pub(super) fn of_group(&self, group: &GroupId) -> Vec<Arc<LedShare>> {
+        let first = SharePartitionKey { group: group.clone(), topic_id: Uuid::ZERO, partition: 0 };
+        let table = lock(&self.table);
+        let of_group = table.range(first..).take_while(|(key, _)| key.group == *group);
+        of_group.filter_map(|(_, share)| share.upgrade()).collect()
     }
 
     /// Returns the share partition, and begins to load it if necessary.
@@ -117,11 +137,13 @@ impl SharePartitions {
         }
         let mut table = lock(&self.table);
         let present = table.get(&key).and_then(Weak::upgrade);
+        let totals = present.as_ref().map(|it| it.totals()).unwrap_or_default();
         if let Some(present) = present.as_ref().filter(|it| it.keep_or_end(partition, is_joining)) {
             return Ok(Arc::clone(present));
         }
         let share = Arc::new(LedShare {
             key: key.clone(),
+            name: partition.topic_partition().clone(),
             leader_epoch,
             partition: Arc::downgrade(partition),
             owner: Arc::clone(self),
@@ -131,14 +153,16 @@ impl SharePartitions {
                 life: Life::Loading,
                 settings: core_settings(settings),
                 has_task: false,
+                is_writing_dead_letters: false,
+                blocker: None,
                 unstored: VecDeque::new(),
-                listeners: Vec::new(),
+                fetches: Vec::new(),
             }),
         });
         table.insert(key, Arc::downgrade(&share));
         // Dropping the last reference to `present` locks the table.
         drop(table);
-        self.runtime.spawn(Arc::clone(&share).load(settings.offset_reset));
+        self.runtime.spawn(Arc::clone(&share).load(settings.offset_reset, totals));
         Ok(share)
     }
 }
@@ -160,7 +184,7 @@ impl LedShare {
         // The locks belonged to an earlier share partition.
         let write = write.ok_or(AcknowledgeFailure::Failed(ErrorCode::INVALID_RECORD_STATE))?;
         let write = write.map_err(AcknowledgeFailure::Refused)?;
-        self.owner.acknowledged.add(acknowledgements);
+        self.owner.counters.count_acknowledgements(acknowledgements);
         Ok(write.map(|write| {
             let (sender, stored) = oneshot::channel();
             state.unstored.push_back((write, sender));
@@ -208,6 +232,13 @@ impl LedShare {
         lock(&self.state)
     }
 
+    fn totals(&self) -> ShareTotals {
+        match &self.lock().life {
+            Life::Active { core, .. } => core.totals,
+            Life::Loading | Life::Ended(_) => ShareTotals::default(),
+        }
+    }
+
     /// Returns whether it can be used; otherwise it has ended.
     fn keep_or_end(&self, partition: &LocalPartition, ends_if_idle: bool) -> bool {
         let is_led = self.is_led_in(partition);
@@ -227,7 +258,7 @@ impl LedShare {
 impl State {
     /// Drops the core. Acknowledgements that wait may or may not have been stored.
     pub(super) fn end(&mut self, error: Option<ErrorCode>) {
-        self.life = Life::Ended(error);
+        (self.life, self.blocker) = (Life::Ended(error), None);
         self.fail_acknowledgements(error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         self.notify_fetches();
     }
@@ -240,11 +271,9 @@ impl State {
     }
 
     pub(super) fn notify_fetches(&mut self) {
-        for (listener, place) in self.listeners.drain(..) {
-            if let Some(listener) = listener.upgrade() {
-                listener.notify(place);
-            }
-        }
+        self.fetches.retain(|fetch| {
+            fetch.listener.upgrade().inspect(|listener| listener.notify(fetch.place)).is_some()
+        });
     }
 }
 
@@ -280,5 +309,7 @@ pub(super) fn core_settings(settings: &ShareGroupSettings) -> ShareSettings {
         delivery_count_limit: i16::try_from(settings.delivery_count_limit).unwrap_or(i16::MAX),
         window_size_max: settings.record_locks_max.into(),
         can_renew: settings.can_renew,
+        release_backoff: settings.release_backoff,
+        has_dead_letter_topic: settings.has_dead_letter_topic,
     }
 }

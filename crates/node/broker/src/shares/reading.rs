@@ -14,7 +14,7 @@ use replica::share::{Acquisition, Delivery};
 use replica::{ClientRead, Isolation};
 
 use super::log_batches::{LogBatches, Scan};
-use super::partition::{LedShare, Life, core_settings};
+use super::partition::{LedShare, Life, WaitingFetch, core_settings};
 use crate::partitions::{Found, LocalPartition, ReadLimits, RecordsListener, RecordsWait};
 
 /// The request of a fetch to one partition.
@@ -52,22 +52,27 @@ impl LedShare {
             return Ok(Polled::Replaced);
         }
         let _turn = self.fetch_turn.lock().await;
-        let fetch_offset = {
-            let mut state = self.lock();
+        let (fetch_offset, fair_size) = {
+            let state = &mut *self.lock();
             state.settings = core_settings(read.settings);
-            let own = Arc::downgrade(read.listener);
-            state.listeners.retain(|(it, _)| it.strong_count() > 0 && !it.ptr_eq(&own));
-            state.listeners.push((own, read.place));
-            match &state.life {
-                Life::Loading => None,
-                Life::Active { core, .. } => core.next_fetch_offset(&state.settings),
+            let (member, listener) = (Arc::clone(read.member), Arc::downgrade(read.listener));
+            state
+                .fetches
+                .retain(|it| it.listener.strong_count() > 0 && !it.listener.ptr_eq(&listener));
+            state.fetches.push(WaitingFetch { member, listener, place: read.place });
+            let core = match &state.life {
+                Life::Loading => return Ok(Polled::Waiting(None)),
+                Life::Active { core, .. } => core,
                 Life::Ended(error) => return error.map_or(Ok(Polled::Replaced), Err),
-            }
+            };
+            let Some(fetch_offset) = core.next_fetch_offset(&state.settings) else {
+                return Ok(Polled::Waiting(None));
+            };
+            let waiting = state.fetches.iter().map(|fetch| &fetch.member);
+            (fetch_offset, core.fair_size(&state.settings, waiting))
         };
-        match fetch_offset {
-            Some(fetch_offset) => self.read_from(partition, read, fetch_offset).await,
-            None => Ok(Polled::Waiting(None)),
-        }
+        let read = ShareRead { records_max: read.records_max.min(fair_size), ..*read };
+        self.read_from(partition, &read, fetch_offset).await
     }
 
     async fn read_from(

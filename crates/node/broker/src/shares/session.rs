@@ -197,6 +197,9 @@ impl Session {
 
 impl Drop for SessionGuard {
     fn drop(&mut self) {
+        if self.session.is_open() {
+            self.sessions.partitions.counters.count_eviction();
+        }
         self.sessions.close(&self.session);
     }
 }

@@ -3,7 +3,8 @@
 //! Invariants:
 //! - A request is retried until it has a final result or times out. It moves to a new coordinator
 //!   as soon as the metadata show one.
-//! - There is one request to each other broker at a time; what comes meanwhile shares the next.
+//! - There is one request to each remote coordinator at a time; what comes meanwhile shares the
+//!   next. Each has its own connection, so one that waits for its replicas delays no other.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -34,8 +35,10 @@ pub(crate) struct StateClient {
     environment: Environment,
     metadata: Arc<MetadataCache>,
     coordinators: Arc<ShareCoordinators>,
-    peers: Arc<BrokerPeers>,
-    queues: Mutex<BTreeMap<BrokerId, UnboundedSender<Queued>>>,
+    /// Each queue has a sibling of these.
+    peers: BrokerPeers,
+    /// For each partition of `__share_group_state`, its last remote leader and the queue for it.
+    queues: Mutex<BTreeMap<i32, (BrokerId, UnboundedSender<Queued>)>>,
 }
 
 /// A partition of `__share_group_state` and its leader.
@@ -61,7 +64,7 @@ impl StateClient {
             environment: environment.clone(),
             metadata: Arc::clone(metadata),
             coordinators: Arc::clone(coordinators),
-            peers: Arc::new(peers),
+            peers,
             queues: Mutex::default(),
         })
     }
@@ -124,7 +127,7 @@ impl StateClient {
             Some(Route { partition, leader }) if leader == self.local => {
                 self.coordinators.execute(partition, vec![(key, request)]).await.pop()
             }
-            Some(Route { leader, .. }) => self.enqueue(leader, key, request).await.ok(),
+            Some(route) => self.enqueue(route, key, request).await.ok(),
             None => None,
         };
         let result = result.filter(|result| !result.as_ref().is_err_and(|it| is_transient(*it)));
@@ -136,29 +139,25 @@ impl StateClient {
 
     fn enqueue(
         &self,
-        broker: BrokerId,
+        Route { partition, leader }: Route,
         key: SharePartitionKey,
         request: StateRequest,
     ) -> oneshot::Receiver<StateResult> {
         let (sender, result) = oneshot::channel();
         let mut queues = lock(&self.queues);
-        let queue = queues.entry(broker).or_insert_with(|| {
+        if queues.get(&partition).is_none_or(|(broker, _)| *broker != leader) {
             let (queue, queued) = mpsc::unbounded_channel();
-            tokio::spawn(serve_queue(Arc::clone(&self.peers), broker, queued));
-            queue
-        });
-        // The task ends only after the client.
-        let _ = queue.send((key, request, sender));
+            tokio::spawn(serve_queue(self.peers.sibling(), leader, queued));
+            queues.insert(partition, (leader, queue));
+        }
+        // The task ends only after its queue is dropped.
+        let _ = queues[&partition].1.send((key, request, sender));
         result
     }
 }
 
 /// Sends the queued requests to a broker, in one message for each group and kind of request.
-async fn serve_queue(
-    peers: Arc<BrokerPeers>,
-    broker: BrokerId,
-    mut queue: UnboundedReceiver<Queued>,
-) {
+async fn serve_queue(peers: BrokerPeers, broker: BrokerId, mut queue: UnboundedReceiver<Queued>) {
     let mut queued = Vec::new();
     while queue.recv_many(&mut queued, usize::MAX).await > 0 {
         let mut messages: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();

@@ -127,6 +127,7 @@ fn write_entry(partition: i32, request: &StateRequest) -> Option<write::Partitio
         start_offset: update.start_offset,
         delivery_complete_count: update.delivery_complete_count,
         state_batches: update.batches.iter().map(Into::into).collect(),
+        lineage: update.lineage.iter().map(Into::into).collect(),
     })
 }
 
@@ -147,6 +148,7 @@ fn read_state(result: &read_share_group_state_response::PartitionResult<'_>) -> 
         state_epoch: result.state_epoch,
         start_offset: result.start_offset,
         batches: result.state_batches.iter().map(Into::into).collect(),
+        lineage: result.lineage.iter().map(Into::into).collect(),
         ..ShareState::default()
     }
 }
@@ -159,6 +161,6 @@ fn summary_state(
         leader_epoch: result.leader_epoch,
         start_offset: result.start_offset,
         delivery_complete_count: result.delivery_complete_count,
-        batches: Vec::new(),
+        ..ShareState::default()
     }
 }

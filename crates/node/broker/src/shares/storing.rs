@@ -1,4 +1,4 @@
-//! The task that stores the changes of a share partition, and expires its locks.
+//! The task that stores the changes of a share partition, and ends its locks and backoffs.
 //!
 //! It retries for as long as the broker leads the partition. Only a share coordinator that fences
 //! this leader, or has no state for it, ends the share partition.
@@ -6,30 +6,31 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use coordinator::share_state::{StateRequest, StateResult, StateUpdate};
+use coordinator::share_state::{EpochStart, StateRequest, StateResult, StateUpdate};
 use protocol::ErrorCode;
-use replica::share::{ShareWrite, end_marker};
+use replica::share::ShareWrite;
 use tracing::warn;
 
-use super::partition::{LedShare, Life, Storing};
+use super::partition::{LedShare, Life};
 
 /// The backoff after an error that the state client does not retry itself.
 const BACKOFF: Duration = Duration::from_secs(5);
 
 /// The next step of the task that stores changes.
 enum Step {
-    Store(ShareWrite, Storing),
+    /// With the state epoch.
+    Store(ShareWrite, i32),
     WaitUntil(u64),
     End,
 }
 
 impl LedShare {
-    /// Runs until the core has neither locks nor unstored changes.
+    /// Runs until the core has neither deadlines nor unstored changes.
     pub(super) async fn store_changes(self: Arc<Self>) {
         let environment = &self.owner.environment;
         loop {
             match self.next_step() {
-                Step::Store(write, storing) => Box::pin(self.store(write, storing)).await,
+                Step::Store(write, state_epoch) => Box::pin(self.store(write, state_epoch)).await,
                 Step::WaitUntil(deadline_ms) => {
                     let left_ms = deadline_ms.saturating_sub(environment.clock.monotonic_ms());
                     tokio::select! {
@@ -43,22 +44,38 @@ impl LedShare {
         }
     }
 
-    fn next_step(&self) -> Step {
+    fn next_step(self: &Arc<Self>) -> Step {
+        let now_ms = self.owner.environment.clock.monotonic_ms();
         let state = &mut *self.lock();
-        let mut step = Step::End;
-        if let Life::Active { core, storing } = &mut state.life {
-            core.expire(&state.settings, self.owner.environment.clock.monotonic_ms());
-            step = match core.next_write() {
-                Some(write) => Step::Store(write, *storing),
-                None => core.next_deadline_ms().map_or(Step::End, Step::WaitUntil),
-            };
+        let Life::Active { core, state_epoch } = &mut state.life else {
+            state.has_task = false;
+            return Step::End;
+        };
+        let has_backoff_ended = core.expire(&state.settings, now_ms);
+        let step = match core.next_write() {
+            Some(write) => Step::Store(write, *state_epoch),
+            None => {
+                core.next_deadline_ms(&state.settings, now_ms).map_or(Step::End, Step::WaitUntil)
+            }
+        };
+        if !state.is_writing_dead_letters && core.dead_letters(&state.settings).next().is_some() {
+            state.is_writing_dead_letters = true;
+            tokio::spawn(Arc::clone(self).write_dead_letters());
+        }
+        let blocker = core.blocker(&state.settings, now_ms);
+        self.report_blocker(state, blocker);
+        if has_backoff_ended {
+            state.notify_fetches();
         }
         state.has_task = !matches!(step, Step::End);
         step
     }
 
-    async fn store(&self, write: ShareWrite, storing: Storing) {
-        let request = self.request_of(&write, storing);
+    async fn store(&self, write: ShareWrite, state_epoch: i32) {
+        let Ok(update) = self.update_of(&write, state_epoch) else {
+            return self.end_once(None);
+        };
+        let request = StateRequest::Write(update);
         while self.check_leadership() {
             if let Err(error) = self.send(&request).await {
                 self.on_failure("store", error).await;
@@ -66,7 +83,7 @@ impl LedShare {
             }
             let mut state = self.lock();
             if let Life::Active { core, .. } = &mut state.life {
-                core.on_stored(write.id);
+                core.on_stored(self.owner.environment.clock.monotonic_ms(), write.id);
             }
             while let Some((_, sender)) = state.unstored.pop_front_if(|(id, _)| *id <= write.id) {
                 // The client may have disconnected.
@@ -76,14 +93,24 @@ impl LedShare {
         }
     }
 
-    pub(super) fn request_of(&self, write: &ShareWrite, storing: Storing) -> StateRequest {
-        let marker = storing.has_markers.then(|| end_marker(write.end_offset));
-        StateRequest::Write(StateUpdate {
-            state_epoch: storing.state_epoch,
+    /// # Errors
+    /// When the leadership is lost.
+    pub(super) fn update_of(
+        &self,
+        write: &ShareWrite,
+        state_epoch: i32,
+    ) -> Result<StateUpdate, ErrorCode> {
+        let history = self.log_history()?;
+        let lineage = history.lineage(write.end_offset).iter();
+        let lineage = lineage
+            .map(|(epoch, start)| EpochStart { leader_epoch: epoch.0, start_offset: start.0 });
+        Ok(StateUpdate {
+            state_epoch,
             leader_epoch: self.leader_epoch.0,
             start_offset: write.start_offset.0,
             delivery_complete_count: write.delivery_complete_count,
-            batches: write.batches.iter().chain(&marker).map(Into::into).collect(),
+            batches: write.batches.iter().map(Into::into).collect(),
+            lineage: lineage.collect(),
         })
     }
 
@@ -102,9 +129,8 @@ impl LedShare {
             // The state is not initialized; Kafka reports it in the same way.
             ErrorCode::INVALID_REQUEST => self.end_once(Some(ErrorCode::UNKNOWN_SERVER_ERROR)),
             _ => {
-                let (group, partition) = (self.key.group.as_str(), self.key.partition);
-                let topic_id = self.key.topic_id;
-                warn!(group, %topic_id, partition, ?error, "{action} share state: retrying");
+                let (group, partition) = (self.key.group.as_str(), &self.name);
+                warn!(group, %partition, ?error, "{action} share state: retrying");
                 let is_timeout = error == ErrorCode::COORDINATOR_NOT_AVAILABLE;
                 let reported = if is_timeout { error } else { ErrorCode::UNKNOWN_SERVER_ERROR };
                 self.lock().fail_acknowledgements(reported);

@@ -266,11 +266,16 @@ families! {
     NUM_OFFSETS, Gauge, "kafka_coordinator_group_groupmetadatamanager_numoffsets",
         "Committed offsets of the groups that this broker coordinates.";
     GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_group_count",
-        "Groups that this broker coordinates, by protocol: classic, consumer, share.";
+        "Groups that this broker coordinates, by protocol: classic, consumer, share, streams.";
     CONSUMER_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_consumer_group_count",
         "Groups that use the consumer protocol, by state: Empty, Assigning, Reconciling, Stable.";
     SHARE_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_share_group_count",
         "Share groups, by state: Empty, Stable.";
+    STREAMS_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_streams_group_count",
+        "Streams groups, by state: Empty, NotReady, Assigning, Reconciling, Stable.";
+    STREAMS_GROUP_REBALANCES, Counter,
+        "kafka_server_group_coordinator_metrics_streams_group_rebalance_count",
+        "Epochs that streams groups have begun.";
     NUM_PARTITIONS, Gauge, "kafka_server_group_coordinator_metrics_num_partitions",
         "Partitions of __consumer_offsets led by this broker, by state: loading, active, failed.";
     GROUP_LOAD_TIME_AVG, Gauge, "kafka_server_group_coordinator_metrics_partition_load_time_avg",
@@ -288,6 +293,43 @@ families! {
         "Offsets in the window of a share partition.";
     SHARE_LOCK_TIMEOUTS, Counter, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
         "Records whose locks have expired.";
+    SHARE_IN_FLIGHT_BATCHES, Gauge, "kafka_server_sharepartitionmetrics_inflightbatchcount",
+        "Ranges of offsets with the same state in the window.";
+    SHARE_REDELIVERIES, Counter, "klamm_share_redeliveries_total",
+        "Deliveries of records after their first.";
+    SHARE_SESSION_EVICTIONS, Counter, "kafka_server_sharesessioncache_sharesessionevictions_total",
+        "Share sessions that ended because their connection closed.";
+    SHARE_LOAD_TIME, Summary, "kafka_server_sharegroupmetrics_partitionloadtimems",
+        "Time to load a share partition, in milliseconds.";
+    DEAD_LETTERS, Counter, "kafka_server_sharegroupmetrics_deadletterqueuerecordcount_total",
+        "Dead letters that were written.";
+    DROPPED_DEAD_LETTERS, Counter, "klamm_share_dead_letters_dropped_total",
+        "Records that were archived although their dead letters could not be written.";
+    DEAD_LETTER_REQUESTS, Counter,
+        "kafka_server_sharegroupmetrics_deadletterqueuetotalproducerequests_total",
+        "Produce requests for dead letters.";
+    FAILED_DEAD_LETTER_REQUESTS, Counter,
+        "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total",
+        "Produce requests for dead letters that failed.";
+    SHARE_FETCH_REQUESTS, Counter, "kafka_server_brokertopicmetrics_totalsharefetchrequests_total",
+        "Partitions read by share fetches.";
+    FAILED_SHARE_FETCH_REQUESTS, Counter,
+        "kafka_server_brokertopicmetrics_failedsharefetchrequests_total",
+        "Partitions of share fetches that failed.";
+    SHARE_ACKNOWLEDGE_REQUESTS, Counter,
+        "kafka_server_brokertopicmetrics_totalshareacknowledgementrequests_total",
+        "Partitions with acknowledgements in a request.";
+    FAILED_SHARE_ACKNOWLEDGE_REQUESTS, Counter,
+        "kafka_server_brokertopicmetrics_failedshareacknowledgementrequests_total",
+        "Partitions whose acknowledgements failed.";
+    SHARE_COORDINATOR_PARTITIONS, Gauge, "kafka_server_share_coordinator_metrics_num_partitions",
+        "Partitions of __share_group_state led by this broker, by state: loading, active.";
+    SHARE_COORDINATOR_WRITES, Counter, "kafka_server_share_coordinator_metrics_write_total",
+        "Writes of a share partition's state that this broker has coordinated.";
+    SHARE_LOAD_TIME_AVG, Gauge, "kafka_server_share_coordinator_metrics_partition_load_time_avg",
+        "Average time to load a partition of __share_group_state, in milliseconds.";
+    SHARE_LOAD_TIME_MAX, Gauge, "kafka_server_share_coordinator_metrics_partition_load_time_max",
+        "Longest time to load a partition of __share_group_state, in milliseconds.";
 
     TRANSACTION_LOAD_TIME_AVG, Gauge,
         "kafka_server_transaction_coordinator_metrics_partition_load_time_avg",

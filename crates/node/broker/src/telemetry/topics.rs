@@ -41,6 +41,10 @@ struct Counters {
     failed_produce_requests: AtomicU64,
     fetch_requests: AtomicU64,
     failed_fetch_requests: AtomicU64,
+    share_fetches: AtomicU64,
+    failed_share_fetches: AtomicU64,
+    share_acknowledgements: AtomicU64,
+    failed_share_acknowledgements: AtomicU64,
     replicated_in: AtomicU64,
     replicated_out: AtomicU64,
 }
@@ -56,6 +60,14 @@ static PARTS: [(&Family, Part); 8] = [
     (&families::FAILED_PRODUCE_REQUESTS, |counters| &counters.failed_produce_requests),
     (&families::FETCH_REQUESTS, |counters| &counters.fetch_requests),
     (&families::FAILED_FETCH_REQUESTS, |counters| &counters.failed_fetch_requests),
+];
+
+/// Those that a topic has only once a share group has fetched from it.
+static SHARE_PARTS: [(&Family, Part); 4] = [
+    (&families::SHARE_FETCH_REQUESTS, |counters| &counters.share_fetches),
+    (&families::FAILED_SHARE_FETCH_REQUESTS, |counters| &counters.failed_share_fetches),
+    (&families::SHARE_ACKNOWLEDGE_REQUESTS, |counters| &counters.share_acknowledgements),
+    (&families::FAILED_SHARE_ACKNOWLEDGE_REQUESTS, |it| &it.failed_share_acknowledgements),
 ];
 
 /// Those that Kafka has for all topics together only.
@@ -82,6 +94,7 @@ impl Topics {
 
     pub(super) fn collect(&self, exposition: &mut Exposition) {
         collect_counters(&PARTS, &self.shared.all, &[], exposition);
+        collect_counters(&SHARE_PARTS, &self.shared.all, &[], exposition);
         collect_counters(&PARTS_OF_ALL, &self.shared.all, &[], exposition);
         // The last handle of a topic, when dropped, takes the lock; so none is dropped under it.
         let topics: Vec<_> = {
@@ -91,6 +104,9 @@ impl Topics {
         for topic in topics {
             let labels = [("topic", &*topic.name)];
             collect_counters(&PARTS, &topic.counters, &labels, exposition);
+            if topic.counters.sum(|counters| &counters.share_fetches) > 0 {
+                collect_counters(&SHARE_PARTS, &topic.counters, &labels, exposition);
+            }
         }
     }
 }
@@ -125,6 +141,21 @@ impl TopicMetrics {
     /// Counts a partition that could not be read.
     pub(crate) fn count_failed_fetch(&self) {
         self.add(|counters| &counters.failed_fetch_requests, 1);
+    }
+
+    /// Counts a partition that a share fetch reads.
+    pub(crate) fn count_share_fetch(&self) {
+        self.add(|counters| &counters.share_fetches, 1);
+    }
+
+    pub(crate) fn count_failed_share_fetch(&self) {
+        self.add(|counters| &counters.failed_share_fetches, 1);
+    }
+
+    /// Counts a partition for which a request has acknowledgements.
+    pub(crate) fn count_share_acknowledgement(&self, has_failed: bool) {
+        self.add(|counters| &counters.share_acknowledgements, 1);
+        self.add(|counters| &counters.failed_share_acknowledgements, has_failed.into());
     }
 
     /// Counts bytes of batches sent to a consumer.

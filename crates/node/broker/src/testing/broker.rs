@@ -68,7 +68,7 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
             parts.controller.clone(),
             &parts.metadata,
         ),
-        shares: Arc::new(Shares::new(&config, &environment, &connector, &parts.metadata)),
+        shares: Arc::new(Shares::new(&effective, &environment, &connector, &parts.metadata)),
         partitions: parts.partitions,
         groups: parts.groups,
         transactions: Arc::new(Transactions::new(

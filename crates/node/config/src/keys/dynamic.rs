@@ -13,9 +13,9 @@ pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
         "Heartbeat interval for the members of the group.";
     "consumer.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,
         "Time without a heartbeat after which a member is removed from the group.";
-    "errors.deadletterqueue.copy.record.enable", Boolean, Is("false"), Any, ClusterWide, NotYet,
+    "errors.deadletterqueue.copy.record.enable", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether the full record is copied to the dead-letter topic.";
-    "errors.deadletterqueue.topic.name", Text, Is(""), Any, ClusterWide, NotYet,
+    "errors.deadletterqueue.topic.name", Text, Is(""), Any, ClusterWide, Used,
         "Dead-letter topic for records that the group fails to process; empty for none.";
     "share.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Minimum time between two assignment computations for the group.";
@@ -37,36 +37,43 @@ pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
         "Maximum number of records per partition that the group may hold locked.";
     "share.record.lock.duration.ms", Int, Is("30000"), AtLeast(1000), ClusterWide, Used,
         "Time for which a record stays locked for the member of the group that acquired it.";
+    #[internal]
+    "share.release.backoff.max.ms", Int, Is("60000"), AtLeast(0), ClusterWide, Used,
+        "Upper bound for the delay of a released record. Apache Kafka 4.4 lacks this key.";
+    #[internal]
+    "share.release.backoff.ms", Int, Is("0"), AtLeast(0), ClusterWide, Used,
+        "Delay before a released record is delivered again, doubled for each further delivery. \
+         Apache Kafka 4.4 lacks this key.";
     "share.renew.acknowledge.enable", Boolean, Is("true"), Any, ClusterWide, Used,
         "Whether members may renew the lock on a record.";
     "share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,
         "Time without a heartbeat after which a member is removed from the group.";
     #[internal]
-    "streams.acceptable.recovery.lag", Long, Is("10000"), AtLeast(0), ClusterWide, NotYet,
+    "streams.acceptable.recovery.lag", Long, Is("10000"), AtLeast(0), ClusterWide, Used,
         "Maximum lag, in offsets, at which a member of the group can be assigned an active task.";
-    "streams.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, NotYet,
+    "streams.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Minimum time between two assignment computations for the group.";
-    "streams.assignor.name", Text, Null, Any, ClusterWide, NotYet,
+    "streams.assignor.name", Text, Null, Any, ClusterWide, Used,
         "Assignor of the group. Defaults to the first of group.streams.assignors.";
     #[internal]
     "streams.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
         "Whether the assignment of the group is computed on a background thread.";
-    "streams.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, NotYet,
+    "streams.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, Used,
         "Heartbeat interval for the members of the group.";
-    "streams.initial.rebalance.delay.ms", Int, Is("3000"), AtLeast(0), ClusterWide, NotYet,
+    "streams.initial.rebalance.delay.ms", Int, Is("3000"), AtLeast(0), ClusterWide, Used,
         "Time that the group waits for more members before its first rebalance.";
-    "streams.num.standby.replicas", Int, Is("0"), AtLeast(0), ClusterWide, NotYet,
+    "streams.num.standby.replicas", Int, Is("0"), AtLeast(0), ClusterWide, Used,
         "Number of standby replicas per task of the group.";
     #[internal]
-    "streams.num.warmup.replicas", Int, Is("2"), AtLeast(0), ClusterWide, NotYet,
+    "streams.num.warmup.replicas", Int, Is("2"), AtLeast(0), ClusterWide, WithoutMeaning(Internals),
         "Maximum number of tasks of the group that warm up at the same time.";
-    "streams.rack.aware.assignment.tags", List, Is(""), Any, ClusterWide, NotYet,
-        "Client tags across whose values the standby replicas of the group are distributed.";
-    "streams.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, NotYet,
+    "streams.rack.aware.assignment.tags", List, Is(""), Any, ClusterWide, Used,
+        "Client tags that the members of the group should have. The assignor ignores them.";
+    "streams.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,
         "Time without a heartbeat after which a member is removed from the group.";
     #[internal]
-    "streams.task.offset.interval.ms", Int, Is("60000"), AtLeast(1), ClusterWide, NotYet,
+    "streams.task.offset.interval.ms", Int, Is("60000"), AtLeast(1), ClusterWide, Used,
         "Interval at which the members of the group report their task offsets.";
 };
 

@@ -48,7 +48,7 @@ pub(super) const GROUP_KEYS: &[ConfigKey] = keys! {
         "Maximum size of a write buffer that the group coordinator retains for reuse.";
     "group.coordinator.rebalance.protocols", List, Is("classic,consumer,streams"),
         SomeOf(&["consumer", "classic", "share", "streams"]), ReadOnly, Used,
-        "Enabled group protocols. Must include classic; share and streams are not supported yet.";
+        "Enabled group protocols. Must include classic. Share groups depend only on share.version.";
     "group.coordinator.threads", Int, Is("4"), AtLeast(1), ReadOnly, WithoutMeaning(Internals),
         "Number of group coordinator threads.";
     "group.initial.rebalance.delay.ms", Int, Is("3000"), Any, ReadOnly, Used,

@@ -5,7 +5,7 @@
 //! Invariants:
 //! - A name occurs once among the keys of a kind of resource.
 //! - Names, types, defaults and valid values are those of Apache Kafka 4.4; keys that begin with
-//!   `klamm.` are ours.
+//!   `klamm.` are ours, and `share.release.backoff.*` is from KIP-1395.
 
 mod cleaner;
 mod dynamic;

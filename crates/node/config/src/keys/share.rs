@@ -4,9 +4,9 @@ use super::*;
 
 pub(super) const SHARE_KEYS: &[ConfigKey] = keys! {
     "errors.deadletterqueue.auto.create.topics.enable", Boolean, Is("false"), Any, ClusterWide,
-        NotYet,
+        Used,
         "Whether missing dead-letter topics of share groups are created automatically.";
-    "errors.deadletterqueue.topic.name.prefix", Text, Is("dlq."), Any, ClusterWide, NotYet,
+    "errors.deadletterqueue.topic.name.prefix", Text, Is("dlq."), Any, ClusterWide, Used,
         "Required name prefix of dead-letter topics. If empty, any name is allowed.";
     "group.share.assignment.interval.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Minimum time between two assignment computations for a share group.";

@@ -117,7 +117,9 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.quorum.anonymous.voters",
             "klamm.scrub.interval.ms",
             "klamm.scrub.io.max.bytes.per.second",
-            "klamm.unclean.recovery.timeout.ms"
+            "klamm.unclean.recovery.timeout.ms",
+            "share.release.backoff.max.ms",
+            "share.release.backoff.ms"
         ]
     );
 }

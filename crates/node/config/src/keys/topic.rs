@@ -16,7 +16,7 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
         "Compression level when the broker compresses with zstd.";
     "delete.retention.ms", Long, Is("86400000"), AtLeast(0), ClusterWide, Used,
         "Time for which compaction retains tombstones.";
-    "errors.deadletterqueue.group.enable", Boolean, Is("false"), Any, ClusterWide, NotYet,
+    "errors.deadletterqueue.group.enable", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether share groups may use this topic as a dead-letter queue.";
     "file.delete.delay.ms", Long, Is("60000"), AtLeast(0), ClusterWide, Used,
         "Delay between renaming a deleted segment and removing it from disk.";

@@ -31,9 +31,6 @@ pub struct GroupConfig {
 impl GroupConfig {
     /// The longest wait for the answer to a member's first join. Kafka has no key for it.
     pub(crate) const NEW_MEMBER_JOIN_TIMEOUT_MS: u64 = 5 * 60 * 1000;
-
-    /// Kafka's default of `group.streams.session.timeout.ms`, which is not read yet.
-    pub(crate) const MODERN_SESSION_TIMEOUT_MS: u64 = 45_000;
 }
 
 /// The settings of consumer groups. Each field names its key.
@@ -57,7 +54,7 @@ pub struct ConsumerGroupConfig {
 }
 
 /// Settings that groups can have their own values for. Each field names its keys, of brokers and of
-/// groups; those of share groups have `share` in place of `consumer`.
+/// groups; other groups have `share` or `streams` in place of `consumer`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct GroupTimes {
     /// `group.consumer.session.timeout.ms`, `consumer.session.timeout.ms`.
@@ -138,4 +135,22 @@ impl Default for ShareGroupConfig {
     fn default() -> Self {
         Self { size_max: 200, session_timeout_ms_max: 60_000, initialize_retry_interval_ms: 30_000 }
     }
+}
+
+/// The settings of one streams group. Each field names its key.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct StreamsGroupSettings {
+    pub times: GroupTimes,
+    /// `group.streams.max.size`.
+    pub size_max: usize,
+    /// `streams.initial.rebalance.delay.ms`.
+    pub initial_delay_ms: u64,
+    /// `streams.num.standby.replicas`.
+    pub standby_count: usize,
+    /// `streams.rack.aware.assignment.tags`.
+    pub rack_aware_tags: Vec<String>,
+    /// `streams.task.offset.interval.ms`.
+    pub task_offset_interval_ms: i32,
+    /// `streams.acceptable.recovery.lag`.
+    pub acceptable_recovery_lag: i64,
 }

@@ -31,10 +31,11 @@ use crate::groups::events::{GroupEvents, PatternFailure};
 use crate::groups::history::Histories;
 use crate::groups::offsets::deleted_topics::TopicCleanup;
 use crate::groups::pending::{Continuation, ParkedResponse, PendingAppend, PendingAppends};
-use crate::groups::removed_member::RemovedMember;
+use crate::groups::removed_member::{RemovalCause, RemovedMember};
 use crate::groups::replicated::offsets::OffsetKey;
 use crate::groups::replicated::{ReplayError, ReplicatedState};
 use crate::groups::response::{Completed, Effects, Response, Waiter, join_error, sync_error};
+use crate::groups::streams::requests::SoftState;
 use crate::groups::timer::Timer;
 use crate::groups::topics::Topics;
 use crate::life::Life;
@@ -54,6 +55,9 @@ pub struct Coordinator {
     pub(crate) groups: BTreeMap<GroupId, ClassicGroup>,
     pub(crate) consumer_groups: ConsumerGroupSettings,
     pub(crate) share_groups: ShareGroupConfig,
+    pub(crate) streams_groups: BTreeMap<GroupId, SoftState>,
+    /// `group.streams.max.session.timeout.ms`.
+    pub(crate) streams_session_ms_max: u64,
     pub(crate) topics: Topics,
     /// The caller has given the topics. No group is assigned before.
     pub(crate) are_topics_known: bool,
@@ -96,6 +100,8 @@ impl Coordinator {
             groups: BTreeMap::new(),
             consumer_groups: ConsumerGroupSettings::default(),
             share_groups: ShareGroupConfig::default(),
+            streams_groups: BTreeMap::new(),
+            streams_session_ms_max: 60_000,
             topics: Topics::default(),
             are_topics_known: false,
             seen_topics: BTreeMap::new(),
@@ -179,7 +185,7 @@ impl Coordinator {
         }
         self.start_consumer_sessions(now);
         self.start_share_sessions(now);
-        self.start_modern_sessions(now);
+        self.start_streams_sessions(now);
         self.schedule_offset_retention(now);
         self.take_effects()
     }
@@ -206,6 +212,7 @@ impl Coordinator {
             }
         }
         self.timers.clear();
+        self.streams_groups.clear();
         self.histories = Histories::default();
         self.uncommitted = ReplicatedState::default();
         self.committed = ReplicatedState::default();
@@ -267,7 +274,12 @@ impl Coordinator {
                 Timer::ShareSession(group, member) => {
                     self.expire_share_session(now, &group, &member)
                 }
-                Timer::ModernSessions(group) => self.expire_modern_sessions(now, &group),
+                Timer::StreamsSession(group, member) => {
+                    self.expire_streams_member(now, &group, &member, RemovalCause::Silence);
+                }
+                Timer::StreamsRevocation(group, member) => {
+                    self.expire_streams_member(now, &group, &member, RemovalCause::Delay);
+                }
                 Timer::Commits => self.expire_commits(now),
                 Timer::OffsetRetention => {
                     self.expire_offsets(now);
@@ -277,7 +289,8 @@ impl Coordinator {
                     self.continue_topic_cleanups(now);
                     break;
                 }
-                Timer::PatternBackoff(..) | Timer::ShareStateChange(_) => {}
+                Timer::PatternBackoff(..) | Timer::ShareStateChange(_) | Timer::InitialDelay(_) => {
+                }
             }
         }
         self.take_effects()
@@ -507,6 +520,7 @@ impl Coordinator {
     fn reconcile_group(&mut self, now: Now, id: &GroupId) {
         self.reconcile_consumer_group(now, id);
         self.reconcile_share_group(now, id);
+        self.reconcile_streams_group(now, id);
         match self.groups.get(id) {
             None => self.revive_group(now, id),
             Some(_) if self.uncommitted.modern_group(id.as_str()).is_some() => {

@@ -6,6 +6,9 @@ use crate::groups::classic::state::GroupState;
 use crate::groups::consumer::state::ConsumerGroupState;
 use crate::groups::coordinator::Coordinator;
 
+pub const STREAMS_GROUP_STATES: [&str; 5] =
+    ["Empty", "NotReady", "Assigning", "Reconciling", "Stable"];
+
 /// Classic groups by state, those that only commit offsets among them; other groups; offsets.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct GroupCounts {
@@ -15,6 +18,8 @@ pub struct GroupCounts {
     pub stable: u64,
     pub consumer_groups: ConsumerGroupCounts,
     pub share_groups: ShareGroupCounts,
+    /// In the order of [`STREAMS_GROUP_STATES`].
+    pub streams_groups: [u64; STREAMS_GROUP_STATES.len()],
     /// Committed offsets, outside of open transactions.
     pub offsets: u64,
 }
@@ -44,7 +49,7 @@ impl GroupCounts {
 
     /// The sum of both.
     #[must_use]
-    pub const fn plus(self, other: Self) -> Self {
+    pub fn plus(self, other: Self) -> Self {
         Self {
             empty: self.empty + other.empty,
             preparing_rebalance: self.preparing_rebalance + other.preparing_rebalance,
@@ -55,6 +60,9 @@ impl GroupCounts {
                 empty: self.share_groups.empty + other.share_groups.empty,
                 stable: self.share_groups.stable + other.share_groups.stable,
             },
+            streams_groups: std::array::from_fn(|it| {
+                self.streams_groups[it] + other.streams_groups[it]
+            }),
             offsets: self.offsets + other.offsets,
         }
     }
@@ -110,6 +118,11 @@ impl Coordinator {
         for group in self.committed.share_groups.values() {
             let ShareGroupCounts { empty, stable } = &mut counts.share_groups;
             *if group.has_members() { stable } else { empty } += 1;
+        }
+        for state in self.committed.streams_groups.values().map(|group| group.state_name()) {
+            for (count, name) in counts.streams_groups.iter_mut().zip(STREAMS_GROUP_STATES) {
+                *count += u64::from(name == state);
+            }
         }
         Ok(counts)
     }

@@ -12,6 +12,7 @@ pub struct GroupEvents {
     pub completed_rebalances: u64,
     /// Epochs that consumer groups have begun, each with another assignment.
     pub consumer_group_epochs: u64,
+    pub streams_group_epochs: u64,
     pub committed_offsets: u64,
     /// Offsets removed after their retention time.
     pub expired_offsets: u64,

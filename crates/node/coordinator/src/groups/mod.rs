@@ -17,6 +17,7 @@ pub(crate) mod removed_member;
 pub(crate) mod replicated;
 pub(crate) mod response;
 pub(crate) mod share;
+pub(crate) mod streams;
 pub(crate) mod timer;
 pub(crate) mod topic_partition;
 pub(crate) mod topics;

@@ -44,7 +44,7 @@ impl Record {
         Self::of_group(&offset_key(key), None)
     }
 
-    /// A record of a consumer or share group; none is a tombstone. All of them have one version.
+    /// A record of a consumer, share or streams group; none is a tombstone. Each has one version.
     pub(crate) fn of_modern_group(
         key: &GroupKey,
         value: Option<&GroupValue>,

@@ -12,6 +12,7 @@ use protocol::generated::offset_commit_response::OffsetCommitResponse;
 use protocol::generated::offset_delete_response::OffsetDeleteResponse;
 use protocol::generated::offset_fetch_response::OffsetFetchResponseGroup;
 use protocol::generated::share_group_heartbeat_response::ShareGroupHeartbeatResponse;
+use protocol::generated::streams_group_heartbeat_response::StreamsGroupHeartbeatResponse;
 use protocol::generated::sync_group_response::SyncGroupResponse;
 
 use crate::append::Append;
@@ -19,6 +20,7 @@ use crate::groups::events::{GroupEvents, PatternFailure};
 use crate::groups::modern::error::GroupError;
 use crate::groups::removed_member::RemovedMember;
 use crate::groups::share::offsets::StateChange;
+use crate::groups::streams::requests::StreamsHeartbeat;
 use crate::names::GroupId;
 use crate::waiter::WaiterId;
 
@@ -67,6 +69,8 @@ pub enum Response {
     /// The response, and the partitions that the caller has to initialize.
     ShareHeartbeat((ShareGroupHeartbeatResponse<'static>, StateChange)),
     ShareStateChange(Result<StateChange, GroupError>),
+    StreamsHeartbeat(StreamsHeartbeat),
+    TopologyDescription(Result<(), GroupError>),
     Leave(LeaveGroupResponse<'static>),
     CommitOffsets(OffsetCommitResponse<'static>),
     FetchOffsets(OffsetFetchResponseGroup<'static>),
@@ -99,6 +103,8 @@ try_from_response! {
     ConsumerHeartbeat: ConsumerGroupHeartbeatResponse<'static>;
     ShareHeartbeat: (ShareGroupHeartbeatResponse<'static>, StateChange);
     ShareStateChange: Result<StateChange, GroupError>;
+    StreamsHeartbeat: StreamsHeartbeat;
+    TopologyDescription: Result<(), GroupError>;
     Leave: LeaveGroupResponse<'static>;
     CommitOffsets: OffsetCommitResponse<'static>;
     FetchOffsets: OffsetFetchResponseGroup<'static>;
@@ -136,6 +142,8 @@ impl Response {
             }
             Self::ShareHeartbeat(_) => share_heartbeat_error(error, None),
             Self::ShareStateChange(_) => Self::ShareStateChange(Err(error.into())),
+            Self::StreamsHeartbeat(_) => streams_heartbeat_error(error, None),
+            Self::TopologyDescription(_) => Self::TopologyDescription(Err(error.into())),
             Self::Leave(_) => Self::Leave(LeaveGroupResponse {
                 error_code: error,
                 ..LeaveGroupResponse::default()
@@ -209,6 +217,15 @@ pub(crate) fn share_heartbeat_error(error_code: ErrorCode, message: Option<Strin
         ..ShareGroupHeartbeatResponse::default()
     };
     Response::ShareHeartbeat((response, StateChange::new()))
+}
+
+pub(crate) fn streams_heartbeat_error(error_code: ErrorCode, message: Option<String>) -> Response {
+    let response = StreamsGroupHeartbeatResponse {
+        error_code,
+        error_message: message.map(Into::into),
+        ..StreamsGroupHeartbeatResponse::default()
+    };
+    Response::StreamsHeartbeat((response, Vec::new()))
 }
 
 pub(crate) fn sync_error(error_code: ErrorCode) -> SyncGroupResponse<'static> {

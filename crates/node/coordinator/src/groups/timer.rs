@@ -22,8 +22,12 @@ pub(crate) enum Timer {
     ShareSession(GroupId, MemberId),
     /// The time in which a change of a share group's state has to finish.
     ShareStateChange(GroupId),
-    /// The sessions of all members of a group whose protocol is not served.
-    ModernSessions(GroupId),
+    /// The session of a member of a streams group.
+    StreamsSession(GroupId, MemberId),
+    /// The time in which a member of a streams group has to give up tasks.
+    StreamsRevocation(GroupId, MemberId),
+    /// The time that a streams group waits for more members before its first assignment.
+    InitialDelay(GroupId),
     /// The time in which the replicas have to take records.
     Commits,
     /// The next step of the search for expired offsets.

@@ -6,9 +6,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::generated::share::{share_snapshot_value, share_update_value};
-use protocol::generated::{read_share_group_state_response, write_share_group_state_request};
-
 const ACKNOWLEDGED: i8 = 2;
 const ARCHIVED: i8 = 4;
 
@@ -20,33 +17,6 @@ pub struct StateBatch {
     pub delivery_state: i8,
     pub delivery_count: i16,
 }
-
-/// Converts from and to the structs that messages and records have for the same fields.
-macro_rules! convert {
-    ($($module:ident),*) => {$(
-        convert!(StateBatch => $module::StateBatch);
-        convert!($module::StateBatch => StateBatch);
-    )*};
-    ($from:ty => $to:ty) => {
-        impl From<&$from> for $to {
-            fn from(batch: &$from) -> Self {
-                Self {
-                    first_offset: batch.first_offset,
-                    last_offset: batch.last_offset,
-                    delivery_state: batch.delivery_state,
-                    delivery_count: batch.delivery_count,
-                }
-            }
-        }
-    };
-}
-
-convert!(
-    share_snapshot_value,
-    share_update_value,
-    read_share_group_state_response,
-    write_share_group_state_request
-);
 
 /// The precedence of a state where batches overlap.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

@@ -165,6 +165,10 @@ impl ShareCoordinator {
         let states = self.states.clone();
         for key in states.0.keys().filter(|key| !exists(key.topic_id)) {
             self.add(key.tombstone().expect("the key was decoded"));
+            protocol::mutant!(deleted_topic_stops_pruning {
+                self.config.prune_interval_ms = u64::MAX;
+                self.prune_deadline_ms = None;
+            });
         }
         self.finish(now)
     }
@@ -219,6 +223,11 @@ impl ShareCoordinator {
             }
         }
         self.finish(now)
+    }
+
+    #[must_use]
+    pub fn is_active(&self) -> bool {
+        self.life.check_active().is_ok()
     }
 
     /// The time of the next call to [`Self::expire`], on the monotonic clock.
@@ -297,7 +306,7 @@ impl ShareCoordinator {
     }
 
     fn schedule_pruning(&mut self, now: Now) {
-        if self.life.check_active().is_ok() && (self.checkpoint.is_some() || self.has_grown()) {
+        if self.is_active() && (self.checkpoint.is_some() || self.has_grown()) {
             let deadline_ms = now.monotonic_ms.saturating_add(self.config.prune_interval_ms);
             self.prune_deadline_ms.get_or_insert(deadline_ms);
         }

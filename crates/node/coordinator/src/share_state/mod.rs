@@ -8,6 +8,7 @@
 //! effects of each call.
 
 mod batches;
+mod conversions;
 mod coordinator;
 mod request;
 mod state;
@@ -15,4 +16,4 @@ mod state;
 pub use batches::StateBatch;
 pub use coordinator::{ShareCoordinator, ShareCoordinatorConfig, ShareEffects};
 pub use request::{StateRequest, StateResult, StateUpdate};
-pub use state::{SharePartitionKey, ShareReplayError, ShareState};
+pub use state::{EpochStart, SharePartitionKey, ShareReplayError, ShareState};

@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::wire::EncodeError;
 
 use super::batches::{StateBatch, combine};
-use super::state::{SharePartitionKey, ShareState, StoredState};
+use super::state::{EpochStart, SharePartitionKey, ShareState, StoredState};
 use crate::record::Record;
 
 /// An epoch that is not checked.
@@ -41,6 +41,7 @@ pub struct StateUpdate {
     pub start_offset: i64,
     pub delivery_complete_count: i32,
     pub batches: Vec<StateBatch>,
+    pub lineage: Vec<EpochStart>,
 }
 
 /// The result of a request. Only that of a read or a summary says something about the state.
@@ -91,7 +92,8 @@ impl Decision<'_> {
     fn read(&self, leader_epoch: i32) -> Result<Option<Result<Record, EncodeError>>, ErrorCode> {
         let stored = self.stored_for(leader_epoch)?;
         Ok((leader_epoch > stored.state.leader_epoch).then(|| {
-            self.change(stored, ShareState { leader_epoch, batches: Vec::new(), ..*stored.state })
+            let (batches, lineage) = (Vec::new(), stored.state.lineage.clone());
+            self.change(stored, ShareState { leader_epoch, batches, lineage, ..*stored.state })
         }))
     }
 
@@ -106,10 +108,14 @@ impl Decision<'_> {
         } else {
             (update.start_offset, update.delivery_complete_count)
         };
-        let batches = combine(update.batches, start_offset);
-        let leader_epoch = before.leader_epoch.max(update.leader_epoch);
-        let change =
-            ShareState { leader_epoch, start_offset, delivery_complete_count, batches, ..*before };
+        let change = ShareState {
+            state_epoch: before.state_epoch,
+            leader_epoch: before.leader_epoch.max(update.leader_epoch),
+            start_offset,
+            delivery_complete_count,
+            batches: combine(update.batches, start_offset),
+            lineage: update.lineage,
+        };
         Ok(self.change(stored, change))
     }
 

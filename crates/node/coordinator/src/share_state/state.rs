@@ -37,6 +37,16 @@ pub struct ShareState {
     pub delivery_complete_count: i32,
     /// Sorted and disjoint. Offsets without a batch are available.
     pub batches: Vec<StateBatch>,
+    /// The last leader epochs of the log that the offsets refer to. Each record replaces it, so it
+    /// is empty after a reset, or a write by a Kafka leader or coordinator.
+    pub lineage: Vec<EpochStart>,
+}
+
+/// The first offset of a leader epoch.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct EpochStart {
+    pub leader_epoch: i32,
+    pub start_offset: i64,
 }
 
 /// A state with the bookkeeping of its records.
@@ -88,6 +98,7 @@ impl SharePartitionKey {
             create_timestamp: stored.create_timestamp_ms,
             write_timestamp: now_ms,
             state_batches: state.batches.iter().map(Into::into).collect(),
+            lineage: state.lineage.iter().map(Into::into).collect(),
         };
         encode(&self.snapshot_key(), Some(ShareValue::ShareSnapshot(value)))
     }
@@ -106,6 +117,7 @@ impl SharePartitionKey {
             start_offset: change.start_offset,
             delivery_complete_count: change.delivery_complete_count,
             state_batches: change.batches.iter().map(Into::into).collect(),
+            lineage: change.lineage.iter().map(Into::into).collect(),
         };
         let key = ShareKey::ShareUpdate(ShareUpdateKey { group_id, topic_id, partition });
         encode(&key, Some(ShareValue::ShareUpdate(value)))
@@ -126,6 +138,7 @@ impl Default for ShareState {
             start_offset: -1,
             delivery_complete_count: -1,
             batches: Vec::new(),
+            lineage: Vec::new(),
         }
     }
 }
@@ -165,6 +178,7 @@ impl StoredState {
             start_offset: value.start_offset,
             delivery_complete_count: value.delivery_complete_count,
             batches: combine(value.state_batches.iter().map(Into::into), value.start_offset),
+            lineage: value.lineage.iter().map(Into::into).collect(),
         };
         Self {
             state: Arc::new(state),
@@ -185,6 +199,7 @@ impl StoredState {
             start_offset,
             delivery_complete_count: value.delivery_complete_count,
             batches: combine(before.batches.iter().copied().chain(changed), start_offset),
+            lineage: value.lineage.iter().map(Into::into).collect(),
         });
         self.update_count = self.update_count.saturating_add(1);
     }

@@ -16,6 +16,7 @@ mod rebalance;
 mod share;
 mod simulation;
 mod static_members;
+mod streams;
 mod transactions;
 #[path = "../../../../../tests/transcripts/mod.rs"]
 mod transcripts;

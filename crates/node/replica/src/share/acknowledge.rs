@@ -10,12 +10,13 @@ use protocol::ids::Offset;
 use thiserror::Error;
 
 use super::window::RecordState;
-use super::{SharePartition, ShareSettings, WriteId, released_state};
+use super::{DeadLetterCause, SharePartition, ShareSettings, WriteId, released_state};
 
 /// The offset has no record.
 const GAP: i8 = 0;
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
 const RENEW: i8 = 4;
 
 /// The outcome of the records from `first_offset` to `last_offset`, as a client sends it.
@@ -112,7 +113,17 @@ impl SharePartition {
                         continue;
                     }
                     ACCEPT => RecordState::Acknowledged,
-                    RELEASE => released_state(span, settings),
+                    RELEASE => {
+                        let failure_count = span.delivery_count.unsigned_abs().into();
+                        let backoff_ms = settings.release_backoff.delay_ms(failure_count);
+                        match released_state(span, settings) {
+                            RecordState::Available if backoff_ms > 0 => RecordState::Delayed {
+                                deadline_ms: now_ms.saturating_add(backoff_ms),
+                            },
+                            state => state,
+                        }
+                    }
+                    REJECT => DeadLetterCause::Rejected.state(settings),
                     _ => RecordState::Archived,
                 };
                 span.change(state, write);

@@ -3,7 +3,11 @@
 //!
 //! From half the delivery limit on, each delivery has half the records of the one before, and the
 //! last has a single record. So a record that makes its consumer fail takes no other with it.
+//!
+//! Departs from Kafka in that the window is divided among the members that hold or await records.
+//! In Kafka, four fetches of 500 records take it all while the other members idle.
 
+use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -25,6 +29,7 @@ pub struct LogBatch {
 pub struct Acquisition<'a> {
     pub member: &'a Arc<str>,
     pub now_ms: u64,
+    /// At most the member's [part](SharePartition::fair_size) of the window.
     pub records_max: i64,
     /// Whether `records_max` is strict (KIP-1206). Otherwise the last batch is completed.
     pub is_record_limit: bool,
@@ -62,7 +67,24 @@ impl SharePartition {
         available.map(|span| span.first).or(self.has_room(settings).then(|| self.window.end()))
     }
 
+    /// The most records for one of the `waiting` members.
+    #[must_use]
+    pub fn fair_size<'a>(
+        &'a self,
+        settings: &ShareSettings,
+        waiting: impl Iterator<Item = &'a Arc<str>>,
+    ) -> i64 {
+        let holders = self.window.spans().iter().filter_map(Span::lock).map(|(holder, _)| holder);
+        match BTreeSet::from_iter(holders.chain(waiting)).len() {
+            0 | 1 => i64::MAX,
+            count => (settings.window_size_max / count as i64).max(1),
+        }
+    }
+
     pub fn acquire(&mut self, settings: &ShareSettings, request: &Acquisition<'_>) -> Delivery {
+        if self.window.spans().is_empty() {
+            self.started_ms = request.now_ms;
+        }
         let mut delivery = Delivery::default();
         let mut position = request.fetch_offset.max(self.window.start());
         for LogBatch { offsets, is_deliverable } in request.batches {
@@ -87,6 +109,9 @@ impl SharePartition {
                 span.state =
                     RecordState::Acquired { member: Arc::clone(request.member), deadline_ms };
                 (span.delivery_count, span.delivery_size) = (range.delivery_count, delivery.size);
+                if range.delivery_count > 1 {
+                    self.totals.redeliveries += span.size().unsigned_abs();
+                }
             }
         }
         delivery
@@ -105,6 +130,12 @@ impl SharePartition {
         request: &Acquisition<'_>,
         delivery: &mut Delivery,
     ) -> bool {
+        protocol::mutant!(batch_across_the_start_is_tracked_again {
+            if self.window.start() == batch.start {
+                let spans = self.window.isolate(batch.clone()).iter_mut();
+                spans.for_each(|span| span.state = RecordState::Available);
+            }
+        });
         self.window.isolate(batch.start.max(self.window.end())..batch.end);
         for span in self.window.overlapping(batch.clone()).filter(|it| self.is_deliverable(it)) {
             let delivery_count = span.delivery_count.saturating_add(1);
@@ -140,8 +171,8 @@ impl SharePartition {
         span.state == RecordState::Available && span.write <= self.stored_write
     }
 
-    fn has_room(&self, settings: &ShareSettings) -> bool {
-        self.window.end().0 - self.window.start().0 < settings.window_size_max
+    pub(super) fn has_room(&self, settings: &ShareSettings) -> bool {
+        self.window.size() < settings.window_size_max
     }
 }
 

@@ -23,6 +23,8 @@
 
 mod acknowledge;
 mod acquire;
+mod dead_letters;
+mod status;
 #[cfg(test)]
 mod tests;
 mod truncation;
@@ -30,13 +32,15 @@ mod window;
 
 use std::sync::Arc;
 
+use protocol::Backoff;
 use protocol::generated::share::share_snapshot_value::StateBatch;
 use protocol::ids::Offset;
 
 pub use acknowledge::{Acknowledgement, AcknowledgementError};
 pub use acquire::{AcquiredRange, Acquisition, Delivery, LogBatch};
-use truncation::without_markers;
-pub use truncation::{end_marker, is_marked, restart_offset};
+pub use dead_letters::{DeadLetterCause, DeadLetters};
+pub use status::{BlockCause, Blocker, ShareCounts, ShareTotals};
+pub use truncation::LogHistory;
 use window::{RecordState, Span, Window};
 
 /// The settings of the group. Each field names its key.
@@ -50,6 +54,10 @@ pub struct ShareSettings {
     pub window_size_max: i64,
     /// `share.renew.acknowledge.enable`.
     pub can_renew: bool,
+    /// `share.release.backoff.ms` and `share.release.backoff.max.ms`.
+    pub release_backoff: Backoff,
+    /// Whether `errors.deadletterqueue.topic.name` is set.
+    pub has_dead_letter_topic: bool,
 }
 
 /// Numbers the writes of a share partition, from 1.
@@ -68,14 +76,6 @@ pub struct ShareWrite {
     pub end_offset: Offset,
 }
 
-/// The numbers of offsets, for metrics.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ShareCounts {
-    pub window_size: u64,
-    /// The locks that have expired since the state was loaded.
-    pub expired: u64,
-}
-
 /// A share partition in one leader epoch.
 #[derive(Debug)]
 pub struct SharePartition {
@@ -83,16 +83,24 @@ pub struct SharePartition {
     /// The write that changes are being collected for.
     open_write: WriteId,
     stored_write: WriteId,
-    expired_count: u64,
+    /// The time at which the oldest record of the window became that, on the monotonic clock.
+    started_ms: u64,
+    /// A leader that loads the share partition again keeps them.
+    pub totals: ShareTotals,
 }
 
 impl SharePartition {
     /// Continues from the stored state, whose batches are sorted. Locks are not stored, so all
     /// records that are not done are available.
     #[must_use]
-    pub fn load(start_offset: Offset, batches: &[StateBatch]) -> Self {
-        let window = Window::load(start_offset, without_markers(batches));
-        Self { window, open_write: WriteId(1), stored_write: WriteId(0), expired_count: 0 }
+    pub fn load(now_ms: u64, start_offset: Offset, batches: &[StateBatch]) -> Self {
+        Self {
+            window: Window::load(start_offset, batches),
+            open_write: WriteId(1),
+            stored_write: WriteId(0),
+            started_ms: now_ms,
+            totals: ShareTotals::default(),
+        }
     }
 
     /// Releases the records of a member whose session has ended.
@@ -100,9 +108,23 @@ impl SharePartition {
         self.release_locks(settings, |holder, _| &**holder == member);
     }
 
-    /// Releases the records whose locks have expired.
-    pub fn expire(&mut self, settings: &ShareSettings, now_ms: u64) {
-        self.expired_count += self.release_locks(settings, |_, deadline_ms| deadline_ms <= now_ms);
+    /// Ends the locks and backoffs that are due. Returns whether a backoff has ended: that needs no
+    /// write, so the records are deliverable immediately.
+    pub fn expire(&mut self, settings: &ShareSettings, now_ms: u64) -> bool {
+        let expired = self.release_locks(settings, |_, deadline_ms| deadline_ms <= now_ms);
+        self.totals.expired_locks += expired;
+        let mut has_ended = false;
+        for span in self.window.spans_mut() {
+            protocol::mutant!(expired_lock_releases_an_acknowledged_record {
+                if expired > 0 && span.state == RecordState::Acknowledged {
+                    span.change(RecordState::Available, self.open_write);
+                }
+            });
+            if span.deadline_ms().is_some_and(|deadline_ms| deadline_ms <= now_ms) {
+                (span.state, has_ended) = (RecordState::Available, true);
+            }
+        }
+        has_ended
     }
 
     /// Takes the collected changes; none if there are none, or while an earlier write is pending.
@@ -122,15 +144,20 @@ impl SharePartition {
     }
 
     /// The share coordinator has stored a write.
-    pub fn on_stored(&mut self, id: WriteId) {
+    pub fn on_stored(&mut self, now_ms: u64, id: WriteId) {
+        let start = self.window.start();
         self.stored_write = id;
         self.window.settle(id);
+        if self.window.start() != start {
+            self.started_ms = now_ms;
+        }
     }
 
-    /// The time of the next call to [`Self::expire`], on the monotonic clock.
+    /// The time of the next call to [`Self::expire`] and [`Self::blocker`], on the monotonic clock.
     #[must_use]
-    pub fn next_deadline_ms(&self) -> Option<u64> {
-        self.window.spans().iter().filter_map(Span::lock).map(|(_, ms)| ms).min()
+    pub fn next_deadline_ms(&self, settings: &ShareSettings, now_ms: u64) -> Option<u64> {
+        let blocked_ms = self.blocked_from_ms(settings).filter(|ms| *ms > now_ms);
+        self.window.spans().iter().filter_map(Span::deadline_ms).chain(blocked_ms).min()
     }
 
     #[must_use]
@@ -138,16 +165,13 @@ impl SharePartition {
         self.window.spans().iter().filter_map(Span::lock).any(|(holder, _)| &**holder == member)
     }
 
-    /// Whether loading the stored state would give the same share partition.
+    /// Whether it has nothing to do, and loading the stored state would give the same window.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        self.window.spans().iter().all(|it| it.lock().is_none() && it.write <= self.stored_write)
-    }
-
-    #[must_use]
-    pub fn counts(&self) -> ShareCounts {
-        let window_size = self.window.end().0.abs_diff(self.window.start().0);
-        ShareCounts { window_size, expired: self.expired_count }
+        self.window.spans().iter().all(|span| {
+            (span.is_done() || span.state == RecordState::Available)
+                && span.write <= self.stored_write
+        })
     }
 
     fn write(&self, id: WriteId) -> ShareWrite {
@@ -183,7 +207,7 @@ impl SharePartition {
 /// The state of records that are released: archived after their last delivery.
 const fn released_state(span: &Span, settings: &ShareSettings) -> RecordState {
     if span.delivery_count >= settings.delivery_count_limit {
-        RecordState::Archived
+        DeadLetterCause::DeliveryLimit.state(settings)
     } else {
         RecordState::Available
     }

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use protocol::ErrorCode;
+use protocol::ids::LeaderEpoch;
 
 use super::*;
 
@@ -11,6 +12,8 @@ const SETTINGS: ShareSettings = ShareSettings {
     delivery_count_limit: 5,
     window_size_max: 100,
     can_renew: true,
+    release_backoff: Backoff::from_millis(0, 0),
+    has_dead_letter_topic: false,
 };
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
@@ -19,6 +22,7 @@ const RENEW: i8 = 4;
 
 struct Queue {
     share: SharePartition,
+    settings: ShareSettings,
     log: Vec<LogBatch>,
     now_ms: u64,
     is_record_limit: bool,
@@ -38,7 +42,8 @@ fn acknowledgement(first_offset: i64, last_offset: i64, types: &[i8]) -> Acknowl
 impl Queue {
     fn new(batch_count: i64) -> Self {
         Self {
-            share: SharePartition::load(Offset::ZERO, &[]),
+            share: SharePartition::load(0, Offset::ZERO, &[]),
+            settings: SETTINGS,
             log: (0..batch_count).map(|index| batch(index * 10, index * 10 + 10, true)).collect(),
             now_ms: 0,
             is_record_limit: false,
@@ -49,7 +54,7 @@ impl Queue {
 
     /// The first offset, the last offset and the delivery count of each acquired range.
     fn fetch(&mut self, member: &str, records_max: i64) -> Vec<(i64, i64, i16)> {
-        let Some(fetch_offset) = self.share.next_fetch_offset(&SETTINGS) else {
+        let Some(fetch_offset) = self.share.next_fetch_offset(&self.settings) else {
             return Vec::new();
         };
         let from = self.log.partition_point(|batch| batch.offsets.end <= fetch_offset);
@@ -62,13 +67,14 @@ impl Queue {
             fetch_offset,
             batches: &self.log[from..],
         };
-        let acquired = self.share.acquire(&SETTINGS, &request).ranges.into_iter();
+        let acquired = self.share.acquire(&self.settings, &request).ranges.into_iter();
         acquired.map(|it| (it.offsets.start.0, it.offsets.end.0 - 1, it.delivery_count)).collect()
     }
 
     fn acknowledge_all(&mut self, member: &str, all: &[Acknowledgement]) -> ErrorCode {
-        let result = Acknowledgement::check_all(all, true)
-            .and_then(|()| self.share.acknowledge(&SETTINGS, self.now_ms, &member.into(), all));
+        let result = Acknowledgement::check_all(all, true).and_then(|()| {
+            self.share.acknowledge(&self.settings, self.now_ms, &member.into(), all)
+        });
         result.err().map_or(ErrorCode::NONE, AcknowledgementError::error_code)
     }
 
@@ -80,24 +86,34 @@ impl Queue {
     fn store(&mut self) -> Option<ShareWrite> {
         let write = self.share.next_write()?;
         self.stored.0 = write.start_offset;
-        for batch in write.batches.iter().chain([&end_marker(write.end_offset)]) {
+        for batch in &write.batches {
             for offset in batch.first_offset..=batch.last_offset {
                 let single = StateBatch { first_offset: offset, last_offset: offset, ..*batch };
                 self.stored.1.insert(offset, single);
             }
         }
-        self.share.on_stored(write.id);
+        self.share.on_stored(self.now_ms, write.id);
         Some(write)
     }
 
     fn pass(&mut self, ms: u64) {
         self.now_ms += ms;
-        self.share.expire(&SETTINGS, self.now_ms);
+        self.share.expire(&self.settings, self.now_ms);
+    }
+
+    fn next_deadline_ms(&self) -> Option<u64> {
+        self.share.next_deadline_ms(&self.settings, self.now_ms)
+    }
+
+    /// The first offset, the last offset and the cause of each range.
+    fn dead_letters(&self) -> Vec<(i64, i64, DeadLetterCause)> {
+        let letters = self.share.dead_letters(&self.settings);
+        letters.map(|it| (it.offsets.start.0, it.offsets.end.0 - 1, it.cause)).collect()
     }
 
     fn fail_over(&mut self) {
         let batches: Vec<_> = self.stored.1.values().cloned().collect();
-        self.share = SharePartition::load(self.stored.0, &batches);
+        self.share = SharePartition::load(self.now_ms, self.stored.0, &batches);
     }
 }
 
@@ -136,7 +152,7 @@ fn a_released_record_is_delivered_again_once_its_write_is_stored() {
     queue.acknowledge("a", 4, 4, RELEASE);
     assert_eq!(queue.share.next_write(), None, "one write at a time");
     assert_eq!(queue.fetch("b", 10), []);
-    queue.share.on_stored(write.id);
+    queue.share.on_stored(0, write.id);
     assert_eq!(queue.fetch("b", 10), [(1, 2, 2)]);
 }
 
@@ -169,7 +185,7 @@ fn locks_expire_unless_they_are_renewed() {
     queue.fetch("a", 10);
     queue.pass(600);
     queue.acknowledge("a", 0, 4, RENEW);
-    assert_eq!((queue.store(), queue.share.next_deadline_ms()), (None, Some(1_000)));
+    assert_eq!((queue.store(), queue.next_deadline_ms()), (None, Some(1_000)));
     queue.pass(400);
     queue.store();
     assert_eq!(queue.fetch("b", 10), [(5, 9, 2)]);
@@ -252,18 +268,121 @@ fn a_new_leader_delivers_what_was_not_stored_as_done() {
 }
 
 #[test]
-fn a_state_that_reaches_past_its_leader_epoch_is_stale_if_a_leader_has_marked_it() {
-    let mut queue = Queue::new(2);
-    queue.fetch("a", 20);
-    queue.acknowledge("a", 0, 4, ACCEPT);
-    queue.acknowledge("a", 8, 9, ACCEPT);
-    let ShareWrite { start_offset, mut batches, end_offset, .. } = queue.store().unwrap();
-    batches.push(end_marker(end_offset));
-    let restart = |batches, end| restart_offset(start_offset, batches, Offset(end)).map(|it| it.0);
-    assert_eq!([3, 9, 10].map(|end| restart(&batches, end)), [Some(3), Some(5), None]);
-    assert_eq!((restart(&batches[..1], 3), restart(&[], 3)), (None, None));
+fn a_start_inside_a_batch_keeps_the_state_of_the_records_after_it() {
+    let mut queue = Queue::new(1);
+    queue.is_record_limit = true;
+    queue.fetch("a", 3);
+    queue.acknowledge("a", 0, 1, ACCEPT);
+    queue.store();
     queue.fail_over();
-    assert_eq!(queue.share.counts().window_size, 5, "the marker is not part of the window");
+    assert_eq!(queue.fetch("a", 2), [(2, 3, 1)]);
+    assert_eq!(queue.fetch("b", 2), [(4, 5, 1)]);
+    queue.acknowledge("a", 2, 2, RELEASE);
+    queue.store();
+    assert_eq!(queue.fetch("c", 3), [(2, 2, 2), (6, 7, 1)]);
+}
+
+#[test]
+fn an_acknowledgement_counts_although_the_lock_expires_before_it_is_stored() {
+    let mut queue = Queue::new(1);
+    queue.fetch("a", 10);
+    queue.acknowledge("a", 0, 4, ACCEPT);
+    queue.pass(1_000);
+    queue.store();
+    assert_eq!(queue.fetch("b", 10), [(5, 9, 2)]);
+}
+
+#[test]
+fn a_state_is_stale_from_the_offset_at_which_its_lineage_leaves_the_log() {
+    let log = |epochs: &[(i32, i64)], end| LogHistory {
+        epochs: epochs.iter().map(|it| (LeaderEpoch(it.0), Offset(it.1))).collect(),
+        start_offset: Offset(1),
+        end_offset: Offset(end),
+    };
+    let served = log(&[(0, 1), (1, 2), (3, 4), (4, 8)], 9);
+    let lineage = served.lineage(Offset(8));
+    let done = [StateBatch { first_offset: 7, last_offset: 7, ..StateBatch::default() }];
+    for (leader, expected) in [
+        (log(&[(0, 1), (1, 2), (3, 4), (5, 8)], 20), None),
+        (log(&[(0, 1), (1, 2), (3, 4), (5, 7)], 20), Some(6)),
+        (log(&[(0, 1), (1, 2), (3, 4)], 5), Some(5)),
+        // A second unclean election has brought back the first leader.
+        (log(&[(0, 1), (2, 15), (5, 20)], 20), Some(2)),
+        (log(&[(2, 1)], 20), Some(1)),
+    ] {
+        assert_eq!(leader.restart_offset(Offset(6), &done, lineage), expected.map(Offset));
+        assert_eq!(leader.restart_offset(Offset(6), &done, served.lineage(Offset(10))), None);
+    }
+}
+
+#[test]
+fn the_backoff_of_a_released_record_doubles_up_to_its_limit() {
+    let mut queue = Queue::new(1);
+    queue.settings.release_backoff = Backoff::from_millis(100, 300);
+    queue.fetch("a", 10);
+    queue.acknowledge("a", 1, 9, ACCEPT);
+    for (backoff_ms, delivery_count) in [(100, 2), (200, 3), (300, 4)] {
+        queue.acknowledge("a", 0, 0, RELEASE);
+        queue.store();
+        assert_eq!(queue.next_deadline_ms(), Some(queue.now_ms + backoff_ms));
+        queue.pass(backoff_ms - 1);
+        assert_eq!((queue.fetch("a", 10), queue.share.is_idle()), (vec![], false));
+        queue.pass(1);
+        assert_eq!(queue.fetch("a", 10), [(0, 0, delivery_count)]);
+    }
+    assert_eq!(queue.share.counts().totals.redeliveries, 3);
+}
+
+#[test]
+fn a_new_leader_continues_with_the_dead_letters_that_were_not_archived() {
+    use DeadLetterCause::{DeliveryLimit, Rejected};
+    let mut queue = Queue::new(1);
+    (queue.settings.has_dead_letter_topic, queue.settings.delivery_count_limit) = (true, 2);
+    queue.fetch("a", 10);
+    let outcomes = [REJECT, REJECT, 0, RELEASE];
+    queue.acknowledge_all("a", &[acknowledgement(0, 3, &outcomes)]);
+    queue.acknowledge("a", 4, 9, ACCEPT);
+    assert_eq!(queue.dead_letters(), [], "the state is stored first");
+    queue.store();
+    queue.fetch("a", 10);
+    queue.pass(1_000);
+    queue.store();
+    assert_eq!(queue.dead_letters(), [(0, 1, Rejected), (3, 3, DeliveryLimit)]);
+    queue.share.archive_dead_letters(Offset(0)..Offset(1), true);
+    queue.store();
+    queue.fail_over();
+    assert_eq!(queue.dead_letters(), [(1, 1, Rejected), (3, 3, DeliveryLimit)]);
+    assert_eq!((queue.fetch("a", 10), queue.stored.0), (vec![], Offset(1)));
+}
+
+#[test]
+fn the_window_is_divided_among_the_members_that_hold_or_await_records() {
+    let mut queue = Queue::new(20);
+    let members = ["a", "b", "c", "d"].map(Arc::from);
+    assert_eq!(queue.share.fair_size(&SETTINGS, members[..1].iter()), i64::MAX);
+    assert_eq!(queue.share.fair_size(&SETTINGS, members.iter()), 25);
+    assert_eq!(queue.fetch("a", 25), [(0, 29, 1)]);
+    assert_eq!(queue.share.fair_size(&SETTINGS, members[1..].iter()), 25);
+    assert_eq!(queue.share.fair_size(&SETTINGS, members[..2].iter()), 50);
+}
+
+#[test]
+fn a_record_blocks_a_full_window_once_most_others_are_done() {
+    let mut queue = Queue::new(20);
+    queue.settings.lock_duration_ms = 60_000;
+    queue.fetch("a", 10);
+    queue.fetch("b", 90);
+    assert_eq!(queue.share.blocker(&queue.settings, 50_000), None);
+    queue.acknowledge("b", 10, 99, ACCEPT);
+    queue.acknowledge("a", 0, 0, ACCEPT);
+    queue.pass(1_000);
+    queue.store();
+    queue.fetch("b", 10);
+    assert_eq!(queue.next_deadline_ms(), Some(11_000));
+    assert_eq!(queue.share.blocker(&queue.settings, 10_999), None);
+    let cause = BlockCause::Holder("a".into());
+    let expected = Blocker { offset: Offset(1), delivery_count: 1, cause };
+    assert_eq!(queue.share.blocker(&queue.settings, 11_000), Some(expected));
 }
 
 /// Random steps against a model of each record.

@@ -1,49 +1,58 @@
 //! Finds out whether the stored state of a share partition describes records that the log has lost,
 //! as after an unclean election. New records at their offsets would otherwise count as done.
 //!
-//! The share coordinator knows the last leader epoch in which the state was served, and the log
-//! knows where that epoch ended. A state that reaches further is stale, but only if it was written
-//! in that epoch. A reset may come from a later one, and so may the writes of a Kafka leader, which
-//! keeps its first epoch through a reassignment.
-//!
-//! So a leader whose epoch is stored ends each write with an *end marker*: a batch at the end of
-//! the window that is available and was never delivered, which has no effect on any leader. Only a
-//! state that ends so is checked.
-//!
-//! Not detected: a log that lacks the served epoch and is long enough, as when a second unclean
-//! election brings back the first leader. An epoch without records looks the same.
+//! Each write has a *lineage*: the last leader epochs of the log up to the end of the window. Two
+//! logs are equal up to the end of the last epoch that both have (KIP-101).
 
 use protocol::generated::share::share_snapshot_value::StateBatch;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 
-use super::window::AVAILABLE;
+/// If the log has none of this many epochs, the group restarts at the start of the log.
+const LINEAGE_LENGTH_MAX: usize = 4;
 
-/// The end marker of a window that ends at `end`.
-#[must_use]
-pub const fn end_marker(end: Offset) -> StateBatch {
-    StateBatch {
-        first_offset: end.0,
-        last_offset: end.0,
-        delivery_state: AVAILABLE,
-        delivery_count: 0,
+/// The log of the leader.
+#[derive(Debug, Clone)]
+pub struct LogHistory {
+    /// The leader epochs with their first offsets, oldest first.
+    pub epochs: Vec<(LeaderEpoch, Offset)>,
+    pub start_offset: Offset,
+    pub end_offset: Offset,
+}
+
+impl LogHistory {
+    /// The lineage of a window. It is empty if an operator has reset the group beyond the log end.
+    #[must_use]
+    pub fn lineage(&self, window_end: Offset) -> &[(LeaderEpoch, Offset)] {
+        if window_end > self.end_offset {
+            return &[];
+        }
+        let count = self.epochs.partition_point(|(_, start)| *start < window_end);
+        &self.epochs[count.saturating_sub(LINEAGE_LENGTH_MAX)..count]
+    }
+
+    /// The offset at which a group has to start again, if its state is stale.
+    #[must_use]
+    pub fn restart_offset(
+        &self,
+        start_offset: Offset,
+        batches: &[StateBatch],
+        lineage: &[(LeaderEpoch, Offset)],
+    ) -> Option<Offset> {
+        let end = batches.last().map_or(start_offset, |batch| Offset(batch.last_offset).next());
+        let common = with_ends(lineage, end).rev().find_map(|(epoch, stored_end)| {
+            let mut own = with_ends(&self.epochs, self.end_offset);
+            own.rfind(|(it, _)| *it == epoch).map(|(_, own_end)| own_end.min(stored_end))
+        });
+        let common_end = common.unwrap_or(self.start_offset);
+        (!lineage.is_empty() && common_end < end).then(|| start_offset.min(common_end))
     }
 }
 
-/// The offset at which a group has to start again, if its state is stale. `epoch_end` is the end of
-/// the leader epoch in which the state was last served.
-#[must_use]
-pub fn restart_offset(start: Offset, batches: &[StateBatch], epoch_end: Offset) -> Option<Offset> {
-    let end =
-        without_markers(batches).last().map_or(start, |batch| Offset(batch.last_offset).next());
-    (is_marked(batches) && end > epoch_end).then(|| start.min(epoch_end))
-}
-
-#[must_use]
-pub fn is_marked(batches: &[StateBatch]) -> bool {
-    without_markers(batches).len() < batches.len()
-}
-
-pub(super) fn without_markers(batches: &[StateBatch]) -> &[StateBatch] {
-    let is_marker = |it: &StateBatch| (it.delivery_state, it.delivery_count) == (AVAILABLE, 0);
-    &batches[..batches.iter().rposition(|it| !is_marker(it)).map_or(0, |index| index + 1)]
+/// Each epoch with its end offset, which is `end` for the last one.
+fn with_ends(
+    epochs: &[(LeaderEpoch, Offset)],
+    end: Offset,
+) -> impl DoubleEndedIterator<Item = (LeaderEpoch, Offset)> {
+    let end_of = move |index: usize| epochs.get(index + 1).map_or(end, |(_, start)| *start);
+    epochs.iter().enumerate().map(move |(index, (epoch, _))| (*epoch, end_of(index)))
 }

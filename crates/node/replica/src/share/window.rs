@@ -9,10 +9,11 @@ use std::sync::Arc;
 use protocol::generated::share::share_snapshot_value::StateBatch;
 use protocol::ids::Offset;
 
-use super::WriteId;
+use super::{DeadLetterCause, WriteId};
 
-pub(super) const AVAILABLE: i8 = 0;
+const AVAILABLE: i8 = 0;
 const ACKNOWLEDGED: i8 = 2;
+const ARCHIVING: i8 = 3;
 const ARCHIVED: i8 = 4;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +24,13 @@ pub(super) enum RecordState {
         member: Arc<str>,
         deadline_ms: u64,
     },
+    /// Released, and available from the deadline on. It is stored as available.
+    Delayed {
+        deadline_ms: u64,
+    },
     Acknowledged,
+    /// On its way to the dead-letter topic. The cause is not stored.
+    Archiving(Option<DeadLetterCause>),
     Archived,
 }
 
@@ -68,12 +75,25 @@ impl Span {
         }
     }
 
+    /// The end of its lock or its backoff.
+    pub(super) const fn deadline_ms(&self) -> Option<u64> {
+        match self.state {
+            RecordState::Acquired { deadline_ms, .. } | RecordState::Delayed { deadline_ms } => {
+                Some(deadline_ms)
+            }
+            _ => None,
+        }
+    }
+
     pub(super) const fn to_batch(&self) -> StateBatch {
         StateBatch {
             first_offset: self.first.0,
             last_offset: self.end.0 - 1,
             delivery_state: match self.state {
-                RecordState::Available | RecordState::Acquired { .. } => AVAILABLE,
+                RecordState::Available
+                | RecordState::Acquired { .. }
+                | RecordState::Delayed { .. } => AVAILABLE,
+                RecordState::Archiving(_) => ARCHIVING,
                 RecordState::Acknowledged => ACKNOWLEDGED,
                 RecordState::Archived => ARCHIVED,
             },
@@ -83,8 +103,7 @@ impl Span {
 }
 
 impl Window {
-    /// Any state but the two final ones counts as available, so no record is lost to a state that
-    /// this release does not know.
+    /// An unknown state counts as available, so that no record is lost to it.
     pub(super) fn load(start: Offset, batches: &[StateBatch]) -> Self {
         let mut window = Self { start, spans: Vec::new() };
         for batch in batches {
@@ -92,9 +111,15 @@ impl Window {
             for span in window.isolate(first..Offset(batch.last_offset).next()) {
                 span.state = match batch.delivery_state {
                     ACKNOWLEDGED => RecordState::Acknowledged,
+                    ARCHIVING => RecordState::Archiving(None),
                     ARCHIVED => RecordState::Archived,
                     _ => RecordState::Available,
                 };
+                protocol::mutant!(new_leader_drops_dead_letters {
+                    if batch.delivery_state == ARCHIVING {
+                        span.state = RecordState::Archived;
+                    }
+                });
                 (span.delivery_count, span.delivery_size) = (batch.delivery_count, span.size());
             }
         }
@@ -157,6 +182,10 @@ impl Window {
 
     pub(super) fn end(&self) -> Offset {
         self.spans.last().map_or(self.start, |span| span.end)
+    }
+
+    pub(super) fn size(&self) -> i64 {
+        self.end().0 - self.start.0
     }
 
     /// Makes `offset` a boundary, and returns the number of spans before it.

@@ -71,6 +71,9 @@ impl<'a> Run<'a> {
         let profile = Profile::of_seed(parts.seed);
         tracing::info!("{profile:?}");
         testbed.create_topics(&topology::topics()).await?;
+        if !profile.group_configs.is_empty() {
+            testbed.configure_group(topology::APPLICATION_ID, &profile.group_configs).await?;
+        }
         let mut hosts = [1, 2, 3].map(|number| {
             testbed.host(number, &profile.properties, move || topology::build(profile.is_ordered))
         });

@@ -27,12 +27,14 @@ pub(super) struct Profile {
     pub(super) only_kills_brokers: bool,
     /// Whether tasks wait for both inputs, so that the join needs no grace period.
     pub(super) is_ordered: bool,
+    /// The configuration of its streams group; empty in a classic group.
+    pub(super) group_configs: Vec<(&'static str, &'static str)>,
     pub(super) properties: Vec<(&'static str, &'static str)>,
 }
 
 impl Profile {
-    /// Every third seed has at-least-once, every sixth has no zombies, and every fourth only kills
-    /// brokers.
+    /// Every third seed has at-least-once, every sixth has no zombies, every fourth only kills
+    /// brokers, and every fifth has a streams group.
     pub(super) fn of_seed(seed: u64) -> Self {
         let random = random::stream(seed, "profile");
         let is_exactly_once = !seed.is_multiple_of(3);
@@ -43,7 +45,13 @@ impl Profile {
         let mut properties: Vec<_> = chosen.collect();
         properties.extend(is_exactly_once.then_some(("processing.guarantee", "exactly_once_v2")));
         properties.extend(is_ordered.then_some(("max.task.idle.ms", "3600000")));
+        let mut group_configs = Vec::new();
+        if seed % 5 == 3 {
+            properties.push(("group.protocol", "streams"));
+            group_configs.push(("streams.num.standby.replicas", ["0", "1"][random.below(2)]));
+        }
         Self {
+            group_configs,
             is_exactly_once,
             has_zombies: !seed.is_multiple_of(6),
             only_kills_brokers: seed % 4 == 1,

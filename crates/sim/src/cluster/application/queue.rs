@@ -17,7 +17,7 @@ use crate::cluster::faults::Faults;
 use crate::cluster::layout::BROKERS;
 use crate::cluster::{logging, recovery};
 use crate::random::{between, happens};
-use client::admin::{ConfigOp, ConfigResource, NewTopic};
+use client::admin::NewTopic;
 use client::share_consumer::Outcome;
 use client::{Admin, Bytes, Producer, Record, ShareConsumer, ShareRecord};
 use std::cell::{Cell, RefCell};
@@ -73,13 +73,10 @@ pub fn run_queue(seed: u64, steps: u32) -> crate::Outcome<Counters> {
     let mut counters = Counters::default();
     let outcome = run_testbed(seed, async |mut testbed| {
         testbed.create_topics(&[NewTopic::new(TOPIC, PARTITION_COUNT as i32, 3)]).await?;
-        let settings = vec![
-            ConfigOp::set("share.auto.offset.reset", "earliest"),
-            ConfigOp::set("share.delivery.count.limit", DELIVERY_LIMIT.to_string()),
-        ];
-        let changes = [(ConfigResource::group(GROUP), settings)];
-        let changed = testbed.admin()?.incremental_alter_configs(&changes).await;
-        changed.into_values().collect::<client::Result<()>>()?;
+        let limit = DELIVERY_LIMIT.to_string();
+        let configs =
+            [("share.auto.offset.reset", "earliest"), ("share.delivery.count.limit", &limit)];
+        testbed.configure_group(GROUP, &configs).await?;
         sleep(SECOND).await;
         let queue = Queue {
             parts: testbed.cluster.parts.clone(),

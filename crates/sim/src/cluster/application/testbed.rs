@@ -2,9 +2,9 @@
 
 use super::host::Host;
 use crate::clients::library;
-use crate::cluster::{Cluster, recovery, run};
+use crate::cluster::{Cluster, address, recovery, run};
 use crate::simulation::Outcome;
-use client::admin::NewTopic;
+use client::admin::{ConfigOp, ConfigResource, NewTopic};
 use client::{
     Admin, Consumer, ConsumerRecord, Producer, Properties, ShareConsumer, TopicPartition,
 };
@@ -53,6 +53,16 @@ impl Testbed<'_> {
         self.cluster.machines.kill(id);
     }
 
+    /// Holds the traffic between a broker and the other nodes, or releases it. Clients reach it.
+    pub fn set_cut_off(&self, id: i32, is_cut_off: bool) {
+        let network = &self.cluster.parts.network;
+        for other in self.cluster.layout.nodes().into_iter().filter(|it| *it != id) {
+            for (from, to) in [(address(id), address(other)), (address(other), address(id))] {
+                if is_cut_off { network.hold(from, to) } else { network.release(from, to) }
+            }
+        }
+    }
+
     pub fn start_broker(&mut self, id: i32) {
         self.cluster.machines.start(id);
     }
@@ -77,6 +87,16 @@ impl Testbed<'_> {
         self.admin()?.create_topics(topics).await.into_values().collect::<client::Result<()>>()?;
         sleep(PROPAGATION).await;
         Ok(recovery::wait_for_replicas(&self.cluster.parts).await?)
+    }
+
+    pub(super) async fn configure_group(
+        &self,
+        id: &str,
+        configs: &[(&str, &str)],
+    ) -> client::Result<()> {
+        let operations = configs.iter().map(|(name, value)| ConfigOp::set(*name, *value));
+        let changes = [(ConfigResource::group(id), operations.collect())];
+        self.admin()?.incremental_alter_configs(&changes).await.into_values().collect()
     }
 
     pub fn admin(&self) -> client::Result<Admin> {

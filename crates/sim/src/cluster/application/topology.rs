@@ -10,6 +10,7 @@ use client::admin::NewTopic;
 use std::time::Duration;
 use streams::{Instance, JoinWindows, KeyValueStore, Streams, TimeWindows, WindowStore};
 
+pub(super) const APPLICATION_ID: &str = "app";
 pub(super) const INPUTS: [&str; 2] = ["left", "right"];
 pub(super) const JOINED: &str = "joined";
 pub(super) const COPIES: &str = "copies";
@@ -37,7 +38,7 @@ pub(super) fn topics() -> Vec<NewTopic> {
 
 pub(super) fn build(is_ordered: bool) -> Streams {
     let ms = |ms: i64| Duration::from_millis(ms.unsigned_abs());
-    let app = Streams::new("app");
+    let app = Streams::new(APPLICATION_ID);
     let [left, right] = INPUTS.map(|topic| app.stream::<String, i64>(topic));
     let windows = JoinWindows::new(ms(JOIN_BEFORE_MS)).after(ms(JOIN_AFTER_MS));
     let windows = windows.with_grace(ms(if is_ordered { 0 } else { GRACE_MS }));

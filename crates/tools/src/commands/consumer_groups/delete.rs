@@ -52,7 +52,15 @@ pub(super) async fn offsets(
         let message = "Found multiple arguments for option group, but you asked for only one";
         return Err(Exception::illegal_argument(message).into());
     }
-    let scope = Scope::parse(values.all("topic"))?;
+    delete_offsets(groups, group, Scope::parse(values.all("topic"))?, out).await
+}
+
+pub(crate) async fn delete_offsets(
+    groups: &ClusterGroups,
+    group: &str,
+    scope: Scope,
+    out: &mut dyn Output,
+) -> Result<()> {
     let mut partitions = scope.partitions;
     let mut results = BTreeMap::new();
     for name in scope.topics {

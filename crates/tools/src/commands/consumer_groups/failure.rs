@@ -33,7 +33,7 @@ pub(crate) fn print_failure(
 ///
 /// # Errors
 /// When it cannot be written.
-pub(super) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> io::Result<()> {
+pub(crate) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> io::Result<()> {
     let object = Object::new().with("group", group).with_error(error);
     out.rows([object], || format!("\nError: {error}\n"))
 }

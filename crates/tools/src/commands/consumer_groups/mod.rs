@@ -40,12 +40,13 @@ pub(crate) use csv::read as read_plan;
 pub use options::TOOL;
 pub(crate) use reset::{ago_ms, moment_ms};
 
-// The parts that `share-groups` uses too.
-pub(super) use delete::print_deletions;
-pub(super) use failure::print_failure;
+// The parts that `share-groups` and `streams-groups` use too.
+pub(super) use delete::{delete_offsets, print_deletions};
+pub(super) use failure::{print_failure, tell_of_group};
 pub(super) use members::assignment_cell;
-pub(super) use options::{check_describe, check_values, timeout};
-pub(super) use reset::{named_partitions, new_offsets, print_plan};
+pub(super) use options::{check_describe, check_scenario, check_scope, check_values, timeout};
+pub(super) use reset::{named_partitions, new_offsets, print_plan, tell_of_active_group};
+pub(super) use scope::Scope;
 pub(super) use states::state_cell;
 pub(super) use summary::coordinator_cell;
 

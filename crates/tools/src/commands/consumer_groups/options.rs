@@ -197,6 +197,11 @@ fn check_reset(values: &Values) -> Result<(), String> {
         terminal::complain(warning, "WARN", Style::Warning);
     }
     check_scope(values, "reset-offsets")?;
+    check_scenario(values)
+}
+
+/// Checks that a reset has at most one target.
+pub(crate) fn check_scenario(values: &Values) -> Result<(), String> {
     for scenario in SCENARIOS {
         let others: Vec<_> = SCENARIOS.into_iter().filter(|other| *other != scenario).collect();
         values.exclude(scenario, &others)?;
@@ -204,7 +209,7 @@ fn check_reset(values: &Values) -> Result<(), String> {
     Ok(())
 }
 
-fn check_scope(values: &Values, action: &str) -> Result<(), String> {
+pub(crate) fn check_scope(values: &Values, action: &str) -> Result<(), String> {
     if values.has("group") || values.has("all-groups") {
         return Ok(());
     }

@@ -42,16 +42,20 @@ pub(super) async fn run(
         let offsets = if matches!(&*state, "Empty" | "Dead") {
             reset(groups, values, &id, out).await?
         } else {
-            let error = format!(
-                "Assignments can only be reset if the group '{id}' is inactive, but the current \
-                 state is {state}."
-            );
-            tell_of_group(&id, &error, out)?;
+            tell_of_active_group(&id, &state, out)?;
             BTreeMap::new()
         };
         plan.insert(id, offsets);
     }
     print_plan(&plan, values, out)
+}
+
+pub(crate) fn tell_of_active_group(id: &str, state: &str, out: &mut dyn Output) -> Result<()> {
+    let error = format!(
+        "Assignments can only be reset if the group '{id}' is inactive, but the current state is \
+         {state}."
+    );
+    Ok(tell_of_group(id, &error, out)?)
 }
 
 pub(crate) fn print_plan(plan: &Plan, values: &Values, out: &mut dyn Output) -> Result<()> {
@@ -96,15 +100,16 @@ async fn partitions(
         let message = "One of the reset scopes should be defined: --all-topics, --topic.";
         return Err(Exception::illegal_argument(message).into());
     }
-    named_partitions(groups, values).await
+    named_partitions(groups, values, "topic").await
 }
 
-/// The partitions that `--topic` selects.
+/// The partitions that an option such as `--topic` selects.
 pub(crate) async fn named_partitions(
     groups: &ClusterGroups,
     values: &Values,
+    option: &str,
 ) -> Result<BTreeSet<TopicPartition>> {
-    let scope = Scope::parse(values.all("topic"))?;
+    let scope = Scope::parse(values.all(option))?;
     let mut partitions = scope.partitions;
     let topics = groups.topics(&scope.topics).await.map_err(plain_failure)?;
     for (name, topic) in topics {

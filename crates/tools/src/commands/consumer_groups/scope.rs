@@ -7,10 +7,10 @@ use client::exception::Exception;
 
 /// The selected topics and partitions.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub(super) struct Scope {
+pub(crate) struct Scope {
     /// Topics with all their partitions.
-    pub(super) topics: BTreeSet<String>,
-    pub(super) partitions: BTreeSet<TopicPartition>,
+    pub(crate) topics: BTreeSet<String>,
+    pub(crate) partitions: BTreeSet<TopicPartition>,
 }
 
 impl Scope {
@@ -18,7 +18,7 @@ impl Scope {
     ///
     /// # Errors
     /// When there is a colon, and no partitions behind it.
-    pub(super) fn parse<'a>(values: impl Iterator<Item = &'a str>) -> Result<Self, Exception> {
+    pub(crate) fn parse<'a>(values: impl Iterator<Item = &'a str>) -> Result<Self, Exception> {
         let mut scope = Self::default();
         for value in values {
             if !value.contains(':') {

@@ -123,6 +123,8 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "BytesRejectedPerSec",
             "FailedFetchRequestsPerSec",
             "FailedProduceRequestsPerSec",
+            "FailedShareAcknowledgementRequestsPerSec",
+            "FailedShareFetchRequestsPerSec",
             "FetchMessageConversionsPerSec",
             "MessagesInPerSec",
             "ProduceMessageConversionsPerSec",
@@ -130,6 +132,8 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "ReplicationBytesOutPerSec",
             "TotalFetchRequestsPerSec",
             "TotalProduceRequestsPerSec",
+            "TotalShareAcknowledgementRequestsPerSec",
+            "TotalShareFetchRequestsPerSec",
         ],
     ),
     ("kafka.server", "ControllerMutation", &["mutation-rate", "throttle-time", "tokens"]),
@@ -185,13 +189,27 @@ const NAMES: &[(&str, &str, &[&str])] = &[
         ],
     ),
     ("kafka.server", "Request", &["request-time", "throttle-time"]),
-    ("kafka.server", "ShareGroupMetrics", &["RecordAcknowledgementsPerSec"]),
+    (
+        "kafka.server",
+        "ShareGroupMetrics",
+        &[
+            "DeadLetterQueueFailedProduceRequestsPerSec",
+            "DeadLetterQueueRecordCount",
+            "DeadLetterQueueTotalProduceRequestsPerSec",
+            "PartitionLoadTimeMs",
+            "RecordAcknowledgementsPerSec",
+        ],
+    ),
     (
         "kafka.server",
         "SharePartitionMetrics",
-        &["AcquisitionLockTimeoutPerSec", "InFlightMessageCount"],
+        &["AcquisitionLockTimeoutPerSec", "InFlightBatchCount", "InFlightMessageCount"],
     ),
-    ("kafka.server", "ShareSessionCache", &["SharePartitionsCount", "ShareSessionsCount"]),
+    (
+        "kafka.server",
+        "ShareSessionCache",
+        &["SharePartitionsCount", "ShareSessionEvictionsPerSec", "ShareSessionsCount"],
+    ),
     ("kafka.server", "broker-metadata-metrics", &["last-applied-record-offset"]),
     ("kafka.server", "client-metrics", &["instance-count"]),
     (
@@ -209,6 +227,8 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "partition-load-time-avg",
             "partition-load-time-max",
             "share-group-count",
+            "streams-group-count",
+            "streams-group-rebalance-count",
         ],
     ),
     (
@@ -233,6 +253,11 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "number-of-observers",
             "number-of-voters",
         ],
+    ),
+    (
+        "kafka.server",
+        "share-coordinator-metrics",
+        &["num-partitions", "partition-load-time-avg", "partition-load-time-max", "write-total"],
     ),
     (
         "kafka.server",
@@ -355,7 +380,8 @@ fn names() -> BTreeMap<String, (ObjectName, String)> {
             let has_attributes = QUOTAS.contains(of_type)
                 || of_type.starts_with(|first: char| first.is_ascii_lowercase());
             let failures = metric.strip_suffix("rate").filter(|name| name.ends_with("failure"));
-            match metric.strip_suffix("persec").or(failures) {
+            let letters = (*name == "DeadLetterQueueRecordCount").then_some(metric.as_str());
+            match metric.strip_suffix("persec").or(failures).or(letters) {
                 _ if has_attributes => (metric, (object, (*name).to_owned())),
                 Some(meter) => {
                     let object = object.with("name", *name);

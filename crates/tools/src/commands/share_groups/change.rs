@@ -1,13 +1,13 @@
-//! `--delete`, `--delete-offsets` and `--reset-offsets`.
+//! `--delete-offsets` and `--reset-offsets`.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::Result;
-use client::admin::{OffsetSpec, Outcomes};
+use client::admin::OffsetSpec;
 use client::exception::Exception;
-use client::{Admin, Error, ErrorCode, TopicPartition};
+use client::{Admin, ErrorCode, TopicPartition};
 use inspection::failure::{execution_failure, plain_failure};
 use inspection::groups::ClusterGroups;
 use inspection::offset_reset::{all, check_partitions};
@@ -16,33 +16,7 @@ use terminal::arguments::Values;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::cluster;
-use crate::commands::consumer_groups::{self, named_partitions, new_offsets, print_plan};
-
-pub(super) async fn delete_groups(
-    admin: &Admin,
-    values: &Values,
-    out: &mut dyn Output,
-) -> Result<()> {
-    // DeleteGroups would also delete a group of another type.
-    let listed = super::list(admin, &[]).await?;
-    let (mut ids, mut results) = (Vec::new(), Outcomes::new());
-    for id in super::selected(admin, values).await? {
-        let found = listed.binary_search_by(|group| group.group_id.cmp(&id));
-        let (code, message) = match found.map(|index| listed[index].state.as_deref()) {
-            Ok(Some("Empty")) => {
-                ids.push(id);
-                continue;
-            }
-            Ok(_) => (ErrorCode::NON_EMPTY_GROUP, format!("Share group '{id}' is not EMPTY.")),
-            Err(_) => {
-                (ErrorCode::GROUP_ID_NOT_FOUND, format!("Group '{id}' is not a share group."))
-            }
-        };
-        results.insert(id, Err(Error::broker(code, Some(&message))));
-    }
-    results.extend(admin.delete_consumer_groups(&ids).await);
-    Ok(consumer_groups::print_deletions("share", &results, out)?)
-}
+use crate::commands::consumer_groups::{named_partitions, new_offsets, print_plan};
 
 pub(super) async fn delete_offsets(
     admin: &Admin,
@@ -117,7 +91,7 @@ async fn plan(
     let mut partitions = if values.has("all-topics") {
         current().await?.into_keys().collect()
     } else {
-        named_partitions(&groups, values).await?
+        named_partitions(&groups, values, "topic").await?
     };
     check_partitions(&groups, &partitions).await?;
     if !values.has("to-current") {

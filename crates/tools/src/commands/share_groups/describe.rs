@@ -1,11 +1,9 @@
-//! `--list` and `--describe`.
+//! `--describe`.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{self, Write};
 
 use anyhow::Result;
 use client::admin::{ConsumerGroupDescription, ShareOffset};
-use client::exception::Exception;
 use client::{Admin, TopicPartition};
 use inspection::failure::{class_failure, execution_failure};
 use terminal::Style;
@@ -13,31 +11,10 @@ use terminal::arguments::Values;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 use crate::commands::consumer_groups::{assignment_cell, coordinator_cell, state_cell};
-
-const STATES: [&str; 3] = ["Stable", "Empty", "Dead"];
-const FITTED: Width = Width::AtLeast(15);
-const GROUP: Column = Column::new("group", "GROUP", FITTED);
-
-pub(super) async fn list(admin: &Admin, values: &Values, out: &mut dyn Output) -> Result<()> {
-    let groups =
-        super::list(admin, &wanted_states(values.last("state").unwrap_or_default())?).await?;
-    let rows = groups
-        .iter()
-        .map(|group| vec![Cell::of(group.group_id.as_str()), state_cell(group.state.as_deref())]);
-    let table = Table {
-        layout: Layout::HEADED_AT_ONCE,
-        columns: vec![GROUP, Column::new("state", "STATE", Width::Fixed(0))],
-        rows: rows.collect(),
-    };
-    if values.has("state") {
-        return Ok(out.table(&table)?);
-    }
-    let ids = groups.iter().map(|group| format!("{}\n", group.group_id));
-    Ok(out.rows(table.objects(), || ids.collect())?)
-}
+use crate::commands::typed_groups::{FITTED, GROUP, SHARE_GROUPS};
 
 pub(super) async fn groups(admin: &Admin, values: &Values, out: &mut dyn Output) -> Result<()> {
-    let described = admin.describe_share_groups(&super::selected(admin, values).await?).await;
+    let described = admin.describe_share_groups(&SHARE_GROUPS.selected(admin, values).await?).await;
     let described: client::Result<Vec<_>> = described.into_values().collect();
     let is_verbose = values.has("verbose");
     for group in described.map_err(class_failure)? {
@@ -52,9 +29,7 @@ pub(super) async fn groups(admin: &Admin, values: &Values, out: &mut dyn Output)
             continue;
         }
         if group.members.is_empty() {
-            // Keeps the order of the two streams.
-            out.flush()?;
-            let _ = writeln!(io::stderr(), "\nShare group '{id}' has no active members.");
+            SHARE_GROUPS.warn_of_no_members(id, out)?;
         }
         if values.has("state") {
             out.table(&state_table(&group, is_verbose))?;
@@ -63,18 +38,6 @@ pub(super) async fn groups(admin: &Admin, values: &Values, out: &mut dyn Output)
         }
     }
     Ok(())
-}
-
-fn wanted_states(text: &str) -> Result<Vec<&'static str>, Exception> {
-    let names = text.split(',').filter(|_| !text.is_empty());
-    let states =
-        names.map(|name| STATES.into_iter().find(|it| it.eq_ignore_ascii_case(name.trim())));
-    states.collect::<Option<_>>().ok_or_else(|| {
-        let valid = STATES.join(", ");
-        Exception::illegal_argument(format!(
-            "Invalid state list '{text}'. Valid states are: {valid}"
-        ))
-    })
 }
 
 fn offsets_table(

@@ -15,8 +15,8 @@ pub const TOOL: Tool = Tool {
         OptionSpec::flag("delete", "Delete groups without members, and their offsets."),
         OptionSpec::flag("delete-offsets", "Delete the offsets of one group for some topics."),
         OptionSpec::flag("describe", "Describe groups: by default their start offsets and lag."),
-        OptionSpec::flag("dry-run", "With --reset-offsets: only show the new offsets."),
-        OptionSpec::flag("execute", "With --reset-offsets: set the new offsets."),
+        OptionSpec::flag("dry-run", "Only show what a reset or a resend would do."),
+        OptionSpec::flag("execute", "Carry out a reset or a resend."),
         OptionSpec::flag("export", "With --reset-offsets: print the new offsets as CSV."),
         reset_options::FROM_FILE,
         OptionSpec::optional("group", "GROUP", "The group id."),
@@ -24,6 +24,7 @@ pub const TOOL: Tool = Tool {
         OptionSpec::flag("list", "List the share groups."),
         OptionSpec::flag("members", "With --describe: show the members."),
         OptionSpec::flag("offsets", "With --describe: show start offsets and lag."),
+        OptionSpec::flag(RESEND, "Write the new dead letters of a group back to their topics."),
         OptionSpec::flag("reset-offsets", "Reset the start offsets of a group without members."),
         OptionSpec::optional(
             "state",
@@ -50,6 +51,8 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
+/// An action that Kafka's tool lacks.
+pub(super) const RESEND: &str = "resend-dead-letters";
 const ACTIONS: [&str; 5] = ["list", "describe", "delete", "reset-offsets", "delete-offsets"];
 const SCENARIOS: [&str; 6] =
     ["from-file", "to-current", "to-datetime", "to-earliest", "to-latest", "to-offset"];
@@ -57,6 +60,12 @@ const SCENARIOS: [&str; 6] =
 /// Checks the combination of options, with the messages of Kafka's tool.
 pub(super) fn check(values: &Values) -> Result<(), String> {
     consumer_groups::check_values(values)?;
+    if values.has(RESEND) {
+        values.exclude(RESEND, &[&ACTIONS[..], &["all-groups", "all-topics", "topic"]].concat())?;
+        values.exclude("dry-run", &["execute"])?;
+        require_one(values, RESEND, &["dry-run", "execute"])?;
+        return require_one(values, RESEND, &["group"]);
+    }
     if values.has("describe") {
         require_one(values, "describe", &["all-groups", "group"])?;
         consumer_groups::check_describe(values)?;

@@ -66,7 +66,7 @@ pub(super) async fn delete(
     Ok(out.heading("Done.")?)
 }
 
-fn is_internal(application_id: &str, topic: &str) -> bool {
+pub(crate) fn is_internal(application_id: &str, topic: &str) -> bool {
     let has_prefix = topic.strip_prefix(application_id).is_some_and(|rest| rest.starts_with('-'));
     has_prefix && (SUFFIXES.iter().any(|suffix| topic.ends_with(*suffix)) || is_of_join(topic))
 }

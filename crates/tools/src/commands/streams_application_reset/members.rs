@@ -1,9 +1,9 @@
 //! The check that the application is stopped, and the removal of its members with `--force`.
 
 use anyhow::Result;
-use client::Admin;
-use client::admin::MemberDescription;
+use client::admin::{ConsumerGroupDescription, GroupType, MemberDescription};
 use client::exception::Exception;
+use client::{Admin, ErrorKind};
 use protocol::ErrorCode;
 use terminal::output::Output;
 
@@ -21,10 +21,10 @@ pub(super) async fn ensure_inactive(
     let id = options.application_id;
     let mut retry_count = 0;
     loop {
-        let members = members(admin, id).await?;
-        if members.is_empty() {
+        let group = group(admin, id).await?.filter(|group| !group.members.is_empty());
+        let Some(ConsumerGroupDescription { group_type, members, .. }) = group else {
             return Ok(());
-        }
+        };
         if !options.is_forced {
             return Err(still_active(id, &members).into());
         }
@@ -32,7 +32,10 @@ pub(super) async fn ensure_inactive(
         if options.is_dry_run {
             return Ok(());
         }
-        let removed = admin.remove_members_from_consumer_group(id, &members).await;
+        let removed = match group_type {
+            GroupType::Streams => admin.remove_members_from_streams_group(id, &members).await,
+            _ => admin.remove_members_from_consumer_group(id, &members).await,
+        };
         let code = removed.as_ref().err().and_then(client::Error::code);
         if code != Some(ErrorCode::UNKNOWN_MEMBER_ID) || retry_count == RETRY_COUNT_MAX {
             return Ok(removed?);
@@ -41,17 +44,29 @@ pub(super) async fn ensure_inactive(
     }
 }
 
-/// The members of a consumer group; none if the group does not exist.
-async fn members(admin: &Admin, id: &str) -> Result<Vec<MemberDescription>> {
-    let described = admin.describe_consumer_groups(&[id]).await.remove(id);
+/// The consumer group or streams group of the application; none if it does not exist.
+async fn group(admin: &Admin, id: &str) -> Result<Option<ConsumerGroupDescription>> {
+    let is_missing = |error: &client::Error| error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND);
+    let mut described = admin.describe_consumer_groups(&[id]).await.remove(id);
+    if matches!(&described, Some(Err(error)) if is_missing(error)) {
+        let of_streams = admin.describe_streams_groups(&[id]).await.remove(id);
+        // Brokers before 4.2 have no streams groups.
+        let is_unsupported = |error: &client::Error| {
+            error.kind() == ErrorKind::UnsupportedVersion
+                || error.code() == Some(ErrorCode::UNSUPPORTED_VERSION)
+        };
+        described = of_streams.filter(|it| !it.as_ref().is_err_and(is_unsupported)).or(described);
+    }
     match described {
-        Some(Ok(group)) if matches!(&*group.protocol_type, "" | "consumer") => Ok(group.members),
+        Some(Ok(group)) if matches!(&*group.protocol_type, "" | "consumer" | "streams") => {
+            Ok(Some(group))
+        }
         Some(Ok(group)) => {
             let protocol = group.protocol_type;
             let message = format!("GroupId {id} is not a consumer group ({protocol}).");
             Err(Exception::illegal_argument(message).into())
         }
-        Some(Err(error)) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(Vec::new()),
+        Some(Err(error)) if is_missing(&error) => Ok(None),
         Some(Err(error)) => Err(error.into()),
         None => anyhow::bail!("describe group {id}: the response omits the group"),
     }

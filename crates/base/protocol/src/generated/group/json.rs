@@ -708,6 +708,9 @@ impl ToJson for super::streams_group_topology_value::StreamsGroupTopologyValue {
         let mut fields = Fields::of(version);
         fields.put("epoch", &self.epoch);
         fields.put("subtopologies", &self.subtopologies);
+        if !self.description.is_empty() {
+            fields.put("description", &self.description);
+        }
         fields.into_json()
     }
 }

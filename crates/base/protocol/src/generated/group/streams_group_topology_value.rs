@@ -18,6 +18,8 @@ pub struct StreamsGroupTopologyValue {
     pub epoch: i32,
     /// Every version.
     pub subtopologies: Vec<Subtopology>,
+    /// Every version; tag 19276.
+    pub description: Vec<u8>,
 }
 
 impl Message<'_> for StreamsGroupTopologyValue {
@@ -27,11 +29,19 @@ impl Message<'_> for StreamsGroupTopologyValue {
 
     fn decode(reader: &mut Reader<'_>, version: i16) -> Result<Self, DecodeError> {
         DecodeError::check_version(Self::NAME, &Self::VERSIONS, version)?;
-        let decoded = Self {
+        let mut decoded = Self {
             epoch: reader.i32()?,
             subtopologies: reader.array(true, |reader| Subtopology::decode(reader, version))?,
+            description: Default::default(),
         };
-        reader.skip_tagged_fields(true)?;
+        let mut tagged_fields = reader.tagged_fields()?;
+        while tagged_fields.next(reader, |tag, reader| {
+            match tag {
+                19276 => decoded.description = reader.bytes(true)?.into(),
+                _ => return Ok(false),
+            }
+            Ok(true)
+        })? {}
         Ok(decoded)
     }
 
@@ -42,7 +52,13 @@ impl Message<'_> for StreamsGroupTopologyValue {
         for element in &self.subtopologies {
             element.encode(writer, version)?;
         }
-        writer.put_unsigned_varint(0);
+        writer.put_unsigned_varint(u32::from(!self.description.is_empty()));
+        if !self.description.is_empty() {
+            writer.put_tagged_field(19276, |writer| {
+                writer.put_bytes(Some(&self.description), true)?;
+                Ok(())
+            })?;
+        }
         Ok(())
     }
 }

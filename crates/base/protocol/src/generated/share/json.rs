@@ -47,6 +47,9 @@ impl ToJson for super::share_snapshot_value::ShareSnapshotValue {
         fields.put("createTimestamp", &self.create_timestamp);
         fields.put("writeTimestamp", &self.write_timestamp);
         fields.put("stateBatches", &self.state_batches);
+        if !self.lineage.is_empty() {
+            fields.put("lineage", &self.lineage);
+        }
         fields.into_json()
     }
 }
@@ -58,6 +61,15 @@ impl ToJson for super::share_snapshot_value::StateBatch {
         fields.put("lastOffset", &self.last_offset);
         fields.put("deliveryState", &self.delivery_state);
         fields.put("deliveryCount", &self.delivery_count);
+        fields.into_json()
+    }
+}
+
+impl ToJson for super::share_snapshot_value::EpochStart {
+    fn to_json(&self, version: i16) -> Json {
+        let mut fields = Fields::of(version);
+        fields.put("leaderEpoch", &self.leader_epoch);
+        fields.put("startOffset", &self.start_offset);
         fields.into_json()
     }
 }
@@ -82,6 +94,9 @@ impl ToJson for super::share_update_value::ShareUpdateValue {
             fields.put("deliveryCompleteCount", &self.delivery_complete_count);
         }
         fields.put("stateBatches", &self.state_batches);
+        if !self.lineage.is_empty() {
+            fields.put("lineage", &self.lineage);
+        }
         fields.into_json()
     }
 }
@@ -93,6 +108,15 @@ impl ToJson for super::share_update_value::StateBatch {
         fields.put("lastOffset", &self.last_offset);
         fields.put("deliveryState", &self.delivery_state);
         fields.put("deliveryCount", &self.delivery_count);
+        fields.into_json()
+    }
+}
+
+impl ToJson for super::share_update_value::EpochStart {
+    fn to_json(&self, version: i16) -> Json {
+        let mut fields = Fields::of(version);
+        fields.put("leaderEpoch", &self.leader_epoch);
+        fields.put("startOffset", &self.start_offset);
         fields.into_json()
     }
 }

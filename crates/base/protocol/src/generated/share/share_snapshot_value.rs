@@ -30,6 +30,8 @@ pub struct ShareSnapshotValue {
     pub write_timestamp: i64,
     /// Every version.
     pub state_batches: Vec<StateBatch>,
+    /// Every version; tag 19276.
+    pub lineage: Vec<EpochStart>,
 }
 
 impl Default for ShareSnapshotValue {
@@ -43,6 +45,7 @@ impl Default for ShareSnapshotValue {
             create_timestamp: 0,
             write_timestamp: 0,
             state_batches: Vec::new(),
+            lineage: Vec::new(),
         }
     }
 }
@@ -63,11 +66,16 @@ impl Message<'_> for ShareSnapshotValue {
             create_timestamp: reader.i64()?,
             write_timestamp: reader.i64()?,
             state_batches: reader.array(true, |reader| StateBatch::decode(reader, version))?,
+            lineage: Vec::new(),
         };
         let mut tagged_fields = reader.tagged_fields()?;
         while tagged_fields.next(reader, |tag, reader| {
             match tag {
                 0 => decoded.delivery_complete_count = reader.i32()?,
+                19276 => {
+                    decoded.lineage =
+                        reader.array(true, |reader| EpochStart::decode(reader, version))?
+                }
                 _ => return Ok(false),
             }
             Ok(true)
@@ -87,10 +95,21 @@ impl Message<'_> for ShareSnapshotValue {
         for element in &self.state_batches {
             element.encode(writer, version)?;
         }
-        writer.put_unsigned_varint(u32::from(self.delivery_complete_count != -1));
+        writer.put_unsigned_varint(
+            u32::from(self.delivery_complete_count != -1) + u32::from(!self.lineage.is_empty()),
+        );
         if self.delivery_complete_count != -1 {
             writer.put_tagged_field(0, |writer| {
                 writer.put_i32(self.delivery_complete_count);
+                Ok(())
+            })?;
+        }
+        if !self.lineage.is_empty() {
+            writer.put_tagged_field(19276, |writer| {
+                writer.put_length(Some(self.lineage.len()), true)?;
+                for element in &self.lineage {
+                    element.encode(writer, version)?;
+                }
                 Ok(())
             })?;
         }
@@ -128,6 +147,30 @@ impl StateBatch {
         writer.put_i64(self.last_offset);
         writer.put_i8(self.delivery_state);
         writer.put_i16(self.delivery_count);
+        writer.put_unsigned_varint(0);
+        Ok(())
+    }
+}
+
+/// Part of [`ShareSnapshotValue`], version 0.
+#[derive(Debug, Clone, PartialEq, Default)]
+pub struct EpochStart {
+    /// Every version.
+    pub leader_epoch: i32,
+    /// Every version.
+    pub start_offset: i64,
+}
+
+impl EpochStart {
+    fn decode(reader: &mut Reader<'_>, _version: i16) -> Result<Self, DecodeError> {
+        let decoded = Self { leader_epoch: reader.i32()?, start_offset: reader.i64()? };
+        reader.skip_tagged_fields(true)?;
+        Ok(decoded)
+    }
+
+    fn encode(&self, writer: &mut Writer, _version: i16) -> Result<(), EncodeError> {
+        writer.put_i32(self.leader_epoch);
+        writer.put_i64(self.start_offset);
         writer.put_unsigned_varint(0);
         Ok(())
     }

@@ -55,6 +55,8 @@ impl ShareFetch {
         if !has_partitions || self.limits.records_max <= 0 || self.limits.bytes_max == 0 {
             return;
         }
+        let partitions = self.targets.iter().flat_map(|target| &target.partition);
+        partitions.for_each(|partition| partition.metrics().count_share_fetch());
         let clock = self.broker.environment.clock.clone();
         let deadline_ms = clock.monotonic_ms().saturating_add(wait.as_millis() as u64);
         let listener = Arc::new(RecordsListener::default());
@@ -103,7 +105,9 @@ impl ShareFetch {
             };
             let target = &mut self.targets[place];
             if let Err(error_code) = target.poll(&self.session, &read).await {
-                target.partition = Err(error_code);
+                if let Ok(partition) = std::mem::replace(&mut target.partition, Err(error_code)) {
+                    partition.metrics().count_failed_share_fetch();
+                }
                 // Only once: a client may leave the partition in its session.
                 has_moved |= is_led_elsewhere(error_code) && self.session.let_go(target.id);
             }

@@ -6,7 +6,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
 
-use coordinator::{GroupCounts, GroupEvents};
+use coordinator::{GroupCounts, GroupEvents, STREAMS_GROUP_STATES};
 use protocol::ErrorCode;
 use protocol::sync::lock;
 
@@ -41,6 +41,7 @@ impl LastCounts {
 pub(super) struct EventCounters {
     completed_rebalances: AtomicU64,
     consumer_group_epochs: AtomicU64,
+    streams_group_epochs: AtomicU64,
     committed_offsets: AtomicU64,
     expired_offsets: AtomicU64,
     deleted_offsets: AtomicU64,
@@ -54,6 +55,7 @@ impl EventCounters {
         for (counter, count) in [
             (&self.completed_rebalances, events.completed_rebalances),
             (&self.consumer_group_epochs, events.consumer_group_epochs),
+            (&self.streams_group_epochs, events.streams_group_epochs),
             (&self.committed_offsets, events.committed_offsets),
             (&self.expired_offsets, events.expired_offsets),
             (&self.deleted_offsets, events.deleted_offsets),
@@ -66,6 +68,7 @@ impl EventCounters {
         for (family, counter) in [
             (&families::COMPLETED_REBALANCES, &self.completed_rebalances),
             (&families::CONSUMER_GROUP_REBALANCES, &self.consumer_group_epochs),
+            (&families::STREAMS_GROUP_REBALANCES, &self.streams_group_epochs),
             (&families::OFFSET_COMMITS, &self.committed_offsets),
             (&families::OFFSET_EXPIRATIONS, &self.expired_offsets),
             (&families::OFFSET_DELETIONS, &self.deleted_offsets),
@@ -108,6 +111,7 @@ impl GaugeSource for Groups {
             ("classic", counts.groups()),
             ("consumer", consumer.groups()),
             ("share", share.empty + share.stable),
+            ("streams", counts.streams_groups.iter().sum()),
         ] {
             exposition.sample(&families::GROUP_COUNT, &[("protocol", protocol)], count);
         }
@@ -121,6 +125,9 @@ impl GaugeSource for Groups {
         }
         for (state, count) in [("Empty", share.empty), ("Stable", share.stable)] {
             exposition.sample(&families::SHARE_GROUP_COUNT, &[("state", state)], count);
+        }
+        for (state, count) in STREAMS_GROUP_STATES.into_iter().zip(counts.streams_groups) {
+            exposition.sample(&families::STREAMS_GROUP_COUNT, &[("state", state)], count);
         }
         for (state, count) in [("loading", loading), ("active", active), ("failed", failed)] {
             exposition.sample(&families::NUM_PARTITIONS, &[("state", state)], count);

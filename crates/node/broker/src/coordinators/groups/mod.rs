@@ -12,7 +12,6 @@
 mod command;
 mod followed_metadata;
 mod gauges;
-mod live_groups;
 mod removed_members;
 mod settings;
 mod shard;
@@ -37,7 +36,6 @@ use crate::partitions::{AppliedReplicas, Partitions};
 use command::Command;
 use followed_metadata::{FollowedChange, FollowedMetadata};
 use gauges::{EventCounters, LastCounts};
-use live_groups::{LiveGroups, Loading};
 use shard::GroupShard;
 
 pub(crate) use settings::GroupsSettings;
@@ -48,7 +46,6 @@ pub(crate) struct Groups {
     environment: Environment,
     runtime: CoordinatorRuntime<GroupShard, LastCounts>,
     events: Arc<EventCounters>,
-    live_groups: Arc<LiveGroups>,
     /// Locked while a change is sent and while shards start, so that no shard misses a change.
     followed: Mutex<FollowedMetadata>,
 }
@@ -72,7 +69,6 @@ impl Groups {
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
             environment,
             events: Arc::default(),
-            live_groups: Arc::default(),
         }
     }
 
@@ -94,16 +90,14 @@ impl Groups {
     ) {
         let mut followed = lock(&self.followed);
         self.forward_change(followed.apply(delta, image, version.0));
-        // Keeps the first partition from being the last one that is loading.
-        let _all = Loading::new(&self.live_groups);
         self.runtime.apply(applied, delta, image, partitions, |commands| {
             let mut coordinator = Coordinator::new(self.settings.group.clone());
             coordinator.configure_share_groups(self.settings.share_groups);
+            coordinator.configure_streams_groups(self.settings.streams_session_ms_max);
             followed.begin(&mut coordinator);
             // The receiver belongs to the task that is about to start.
             let _ = commands.send(Command::KeepOffsetsOf(image.topics().clone()));
-            let loading = Loading::new(&self.live_groups);
-            GroupShard::new(coordinator, Arc::clone(&self.events), Some(loading))
+            GroupShard::new(coordinator, Arc::clone(&self.events))
         });
         self.forward_deletions(delta);
     }
@@ -169,7 +163,7 @@ impl Groups {
     fn send(&self, partition: i32, command: Command) {
         if let Err(command) = self.runtime.send(partition, command) {
             let coordinator = Coordinator::new(self.settings.group.clone());
-            let mut unloaded = GroupShard::new(coordinator, Arc::clone(&self.events), None);
+            let mut unloaded = GroupShard::new(coordinator, Arc::clone(&self.events));
             unloaded.on_unloaded();
             unloaded.execute(self.environment.clock.now(), command);
         }

@@ -20,6 +20,8 @@ pub(crate) struct GroupsSettings {
     pub load_buffer_bytes: usize,
     pub group: GroupConfig,
     pub share_groups: ShareGroupConfig,
+    /// `group.streams.max.session.timeout.ms`.
+    pub streams_session_ms_max: u64,
     /// As the node was started.
     pub consumer_groups: ConsumerGroupsConfig,
 }
@@ -39,6 +41,7 @@ impl From<&BrokerConfig> for GroupsSettings {
                 session_timeout_ms_max: groups.share.session_timeout_ms_max().unsigned_abs().into(),
                 initialize_retry_interval_ms: groups.share.initialize_retry_interval_ms,
             },
+            streams_session_ms_max: groups.streams.session_timeout_ms_max().unsigned_abs().into(),
             group: GroupConfig {
                 session_timeout_ms_min: groups.session_timeout_ms_min,
                 session_timeout_ms_max: groups.session_timeout_ms_max,

@@ -17,7 +17,6 @@ use tracing::warn;
 
 use super::command::Command;
 use super::gauges::EventCounters;
-use super::live_groups::Loading;
 use super::removed_members;
 use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
 use metadata::topic_names::CONSUMER_OFFSETS;
@@ -26,17 +25,11 @@ pub(super) struct GroupShard {
     coordinator: Coordinator,
     waiters: Waiters<Response>,
     events: Arc<EventCounters>,
-    /// None after loading.
-    loading: Option<Loading>,
 }
 
 impl GroupShard {
-    pub(super) const fn new(
-        coordinator: Coordinator,
-        events: Arc<EventCounters>,
-        loading: Option<Loading>,
-    ) -> Self {
-        Self { coordinator, waiters: Waiters::new(), events, loading }
+    pub(super) const fn new(coordinator: Coordinator, events: Arc<EventCounters>) -> Self {
+        Self { coordinator, waiters: Waiters::new(), events }
     }
 
     /// Sends responses, counts and logs; returns the appends.
@@ -85,9 +78,6 @@ impl CoordinatorShard for GroupShard {
 
     fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
         let effects = self.coordinator.on_loaded(now, leader_epoch);
-        if let Some(loading) = self.loading.take() {
-            loading.add(self.coordinator.live_modern_groups());
-        }
         self.dispatch(effects)
     }
 
@@ -149,7 +139,6 @@ impl CoordinatorShard for GroupShard {
     }
 
     fn on_unloaded(&mut self) {
-        self.loading = None;
         let effects = self.coordinator.on_unloaded();
         self.dispatch(effects);
     }

@@ -5,6 +5,9 @@
 
 mod shard;
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
 use config::BrokerConfig;
 use coordinator::share_state::{
     ShareCoordinatorConfig, SharePartitionKey, StateRequest, StateResult,
@@ -17,12 +20,15 @@ use tokio::sync::oneshot;
 use super::runtime::{CoordinatorRuntime, RuntimeSettings};
 use crate::environment::Environment;
 use crate::partitions::{AppliedReplicas, Partitions};
+use crate::telemetry::{Exposition, families};
 use shard::{Command, ShareShard};
 
 #[derive(Debug)]
 pub(crate) struct ShareCoordinators {
     config: ShareCoordinatorConfig,
-    runtime: CoordinatorRuntime<ShareShard, ()>,
+    /// With each shard, whether it was loaded at the last collection of metrics.
+    runtime: CoordinatorRuntime<ShareShard, Arc<AtomicBool>>,
+    write_count: AtomicU64,
 }
 
 impl ShareCoordinators {
@@ -45,6 +51,7 @@ impl ShareCoordinators {
                 prune_interval_ms: share.prune_interval_ms,
             },
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
+            write_count: AtomicU64::new(0),
         }
     }
 
@@ -58,7 +65,7 @@ impl ShareCoordinators {
     ) {
         let retain = || Command::RetainTopics(image.topics().clone());
         if delta.topics.iter().any(|topic| topic.after.is_none()) {
-            self.runtime.send_to_all(|()| retain());
+            self.runtime.send_to_all(|_| retain());
         }
         self.runtime.apply(applied, delta, image, partitions, |commands| {
             // The receiver belongs to the task that is about to start.
@@ -72,6 +79,21 @@ impl ShareCoordinators {
         self.runtime.close().await;
     }
 
+    pub(crate) fn collect(&self, exposition: &mut Exposition) {
+        let (mut loading, mut active) = (0_u64, 0_u64);
+        self.runtime.send_to_all(|is_loaded| {
+            *if is_loaded.load(Ordering::Relaxed) { &mut active } else { &mut loading } += 1;
+            Command::ReportLoaded(Arc::clone(is_loaded))
+        });
+        for (state, count) in [("loading", loading), ("active", active)] {
+            exposition.sample(&families::SHARE_COORDINATOR_PARTITIONS, &[("state", state)], count);
+        }
+        let write_count = self.write_count.load(Ordering::Relaxed);
+        exposition.sample(&families::SHARE_COORDINATOR_WRITES, &[], write_count);
+        let (average, longest) = (&families::SHARE_LOAD_TIME_AVG, &families::SHARE_LOAD_TIME_MAX);
+        self.runtime.load_times().collect(exposition, average, longest);
+    }
+
     /// The partition of the topic that has the state of a share partition.
     pub(crate) fn partition_for(&self, key: &SharePartitionKey) -> i32 {
         self.runtime.partition_for(&key.coordinator_key())
@@ -83,6 +105,8 @@ impl ShareCoordinators {
         partition: i32,
         requests: Vec<(SharePartitionKey, StateRequest)>,
     ) -> impl Future<Output = Vec<StateResult>> + Send + use<> {
+        let writes = requests.iter().filter(|(_, it)| matches!(it, StateRequest::Write(_)));
+        self.write_count.fetch_add(writes.count() as u64, Ordering::Relaxed);
         let ((sender, results), count) = (oneshot::channel(), requests.len());
         // Without a coordinator the sender is dropped.
         let _ = self.runtime.send(partition, Command::Execute(requests, sender));

@@ -3,6 +3,9 @@
 //! It opens when all of the loaded log is committed, since a leader must not read state that may
 //! vanish.
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use coordinator::share_state::{
     ShareCoordinator, ShareCoordinatorConfig, ShareEffects, SharePartitionKey, ShareReplayError,
     StateRequest, StateResult,
@@ -22,6 +25,8 @@ pub(super) enum Command {
     Execute(Vec<(SharePartitionKey, StateRequest)>, oneshot::Sender<Vec<StateResult>>),
     /// The topics that exist: the state of all others is deleted.
     RetainTopics(TopicsImage),
+    /// Sets the flag to whether the coordinator is loaded.
+    ReportLoaded(Arc<AtomicBool>),
 }
 
 pub(super) struct ShareShard {
@@ -91,6 +96,10 @@ impl CoordinatorShard for ShareShard {
             }
             Command::RetainTopics(topics) => {
                 self.coordinator.retain_topics(now, |id| topics.by_id(id).is_some())
+            }
+            Command::ReportLoaded(flag) => {
+                flag.store(self.coordinator.is_active(), Ordering::Relaxed);
+                ShareEffects::default()
             }
         };
         self.dispatch(effects)

@@ -1,5 +1,7 @@
 //! Share groups on three brokers, from a member's requests to the share coordinator's log.
 
+mod dead_letters;
+
 use super::cluster::SECOND;
 use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
@@ -23,10 +25,12 @@ use replica::Acks;
 const KEYS: &str = "\
 offsets.topic.num.partitions=1
 share.coordinator.state.topic.num.partitions=1
+errors.deadletterqueue.auto.create.topics.enable=true
 klamm.metrics.listener={address}:9404
 ";
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
+const REJECT: i8 = 3;
 
 /// The first offset, the last offset and the delivery count of each acquired range.
 type Acquired = Vec<(i64, i64, i16)>;
@@ -263,6 +267,15 @@ async fn a_reset_reaches_a_session_that_has_outlived_its_membership() {
     cluster.stop().await;
 }
 
+/// Stops all brokers, and makes `id` the leader although it is not in the ISR.
+async fn elect_uncleanly(cluster: &mut Cluster, id: i32) {
+    while let Some(node) = cluster.brokers.pop() {
+        node.stop().await;
+    }
+    cluster.brokers.push(cluster.machines.start(id, KEYS).await.unwrap());
+    pass(330 * SECOND).await;
+}
+
 #[tokio::test(start_paused = true)]
 async fn records_that_replace_those_lost_in_an_unclean_election_are_delivered() {
     let mut cluster = start_cluster().await;
@@ -276,11 +289,7 @@ async fn records_that_replace_those_lost_in_an_unclean_election_are_delivered() 
     produce(&cluster, 3).await;
     assert_eq!(worker.fetch(10).await, [(0, 4, 1)]);
     assert_eq!(worker.acknowledge(&[(0, 4, ACCEPT)]).await, ErrorCode::NONE);
-    while let Some(node) = cluster.brokers.pop() {
-        node.stop().await;
-    }
-    cluster.brokers.push(cluster.machines.start(lagging, KEYS).await.unwrap());
-    pass(330 * SECOND).await;
+    elect_uncleanly(&mut cluster, lagging).await;
     for id in (1..=3).filter(|id| *id != lagging) {
         cluster.brokers.push(cluster.machines.start(id, KEYS).await.unwrap());
     }
@@ -289,5 +298,48 @@ async fn records_that_replace_those_lost_in_an_unclean_election_are_delivered() 
     let mut worker = Worker::connect(&cluster, "a").await;
     worker.max_wait_ms = 60_000;
     assert_eq!(worker.fetch(10).await, [(2, 5, 1)]);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_waiting_fetch_gets_a_released_record_after_its_backoff() {
+    let cluster = start_cluster().await;
+    configure_group(&cluster, "share.release.backoff.ms", "3000").await;
+    let mut worker = Worker::connect(&cluster, "a").await;
+    assert_eq!(worker.fetch(1).await, []);
+    produce(&cluster, 1).await;
+    assert_eq!(worker.fetch(1).await, [(0, 0, 1)]);
+    worker.max_wait_ms = 60_000;
+    for (delivery_count, seconds) in [(2, 3), (3, 6)] {
+        let start = Instant::now();
+        assert_eq!(worker.exchange(1, &[(0, 0, RELEASE)]).await.1, [(0, 0, delivery_count)]);
+        assert_eq!((start.elapsed() + SECOND / 10).as_secs(), seconds);
+    }
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn waiting_members_divide_the_window_and_a_slow_one_is_reported() {
+    let cluster = start_cluster().await;
+    configure_group(&cluster, "share.partition.max.record.locks", "100").await;
+    let (mut a, mut b) =
+        (Worker::connect(&cluster, "a").await, Worker::connect(&cluster, "b").await);
+    assert_eq!((a.fetch(1).await, b.fetch(1).await), (vec![], vec![]));
+    produce(&cluster, 200).await;
+    assert_eq!(a.fetch(1).await, [(0, 0, 1)]);
+    assert_eq!(b.fetch(500).await, [(1, 50, 1)]);
+    assert_eq!(b.exchange(500, &[(1, 50, ACCEPT)]).await.1, [(51, 99, 1)]);
+    assert_eq!(b.exchange(500, &[(51, 99, ACCEPT)]).await.1, []);
+    pass(10 * SECOND).await;
+    let leader = broker(&cluster.brokers[cluster.leader()]);
+    assert_eq!(
+        leader.environment.findings.current()[0].message,
+        "Share group \"g\" is blocked in t-0: its window is full, and the record at offset 0 is \
+         held by member \"a\", in delivery 1."
+    );
+    let window = leader.shares.windows(&"g".into()).remove(0);
+    assert_eq!((window.locked_count, window.blocking_member_id.as_deref()), (1, Some("a")));
+    assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]).await, ErrorCode::NONE);
+    assert_eq!(leader.environment.findings.current(), []);
     cluster.stop().await;
 }

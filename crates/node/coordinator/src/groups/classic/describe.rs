@@ -1,15 +1,13 @@
 //! DescribeGroups: one classic group with its members.
 //!
 //! Groups of the newer protocols are dead for this request, as in Kafka: clients describe them with
-//! the requests of their own. Departs from Kafka for streams groups, which are described without
-//! members, since their own request is not served: clients go on with the group's offsets.
+//! the requests of their own.
 
 use protocol::ErrorCode;
 use protocol::generated::describe_groups_response::{DescribedGroup, Rebalance};
 
 use super::state::GroupState;
 use crate::groups::coordinator::Coordinator;
-use crate::groups::replicated::modern::ModernGroupType;
 
 impl Coordinator {
     /// Describes a group. A missing one is dead, and since version 6 also an error (KIP-1043). The
@@ -36,7 +34,7 @@ impl Coordinator {
         }
     }
 
-    /// The causes of the last rebalances of a classic or consumer group, oldest first.
+    /// The causes of the last rebalances of a group, oldest first.
     #[must_use]
     pub fn describe_rebalances(&self, group_id: &str) -> Vec<Rebalance<'static>> {
         self.histories.describe(group_id)
@@ -48,13 +46,6 @@ impl Coordinator {
         api_version: i16,
     ) -> DescribedGroup<'static> {
         let other = self.committed.modern_group(&described.group_id);
-        if let Some(group) = other.filter(|it| it.group_type() == ModernGroupType::Streams) {
-            return DescribedGroup {
-                group_state: group.state_name().into(),
-                protocol_type: group.group_type().name().into(),
-                ..described
-            };
-        }
         let mut dead = DescribedGroup { group_state: GroupState::Dead.name().into(), ..described };
         if api_version >= 6 {
             let reason = if other.is_some() { "is not a classic group" } else { "not found" };

@@ -21,6 +21,12 @@ impl GroupError {
         Self::new(ErrorCode::INVALID_REQUEST, message)
     }
 
+    /// There is no group of this type; `is_taken` says whether one of another type has the id.
+    pub(crate) fn not_found(group_type: &str, id: &str, is_taken: bool) -> Self {
+        let reason = if is_taken { &format!("is not a {group_type} group") } else { "not found" };
+        Self::new(ErrorCode::GROUP_ID_NOT_FOUND, format!("Group {id} {reason}."))
+    }
+
     pub(crate) fn unknown_member(member_id: &str, group_id: &str) -> Self {
         let message = format!("Member {member_id} is not a member of group {group_id}.");
         Self::new(ErrorCode::UNKNOWN_MEMBER_ID, message)

@@ -1,4 +1,4 @@
-//! The parts that consumer groups and share groups have in common.
+//! The parts that consumer, share and streams groups have in common.
 
 pub(crate) mod error;
 pub(crate) mod metadata_hash;

@@ -17,7 +17,6 @@ use crate::groups::classic::ClassicGroup;
 use crate::groups::classic::state::GroupState;
 use crate::groups::coordinator::Coordinator;
 use crate::groups::pending::Continuation;
-use crate::groups::replicated::modern::{ModernGroup, ModernGroupType};
 use crate::groups::replicated::offsets::OffsetKey;
 use crate::groups::response::{Caller, Effects, Response};
 use crate::names::GroupId;
@@ -101,11 +100,8 @@ impl Coordinator {
                 generation,
             );
         }
-        if let Some(group) = self.uncommitted.consumer_group(id.as_str()) {
-            return group.check_commit(api_version, request);
-        }
         if let Some(group) = self.uncommitted.modern_group(id.as_str()) {
-            return group.check_commit(generation);
+            return group.check_commit(Some(api_version), request);
         }
         if generation < 0 {
             Ok(())
@@ -196,18 +192,6 @@ impl ClassicGroup {
         match self.state() {
             GroupState::CompletingRebalance => Err(ErrorCode::REBALANCE_IN_PROGRESS),
             _ => Ok(()),
-        }
-    }
-}
-
-impl ModernGroup<'_> {
-    /// Checks that the sender may commit: anybody without an epoch while the group is empty.
-    /// Members are refused too: their heartbeats are not served, so their epochs are outdated.
-    pub(super) fn check_commit(&self, member_epoch: i32) -> Result<(), ErrorCode> {
-        match self.group_type() {
-            ModernGroupType::Share => Err(ErrorCode::GROUP_ID_NOT_FOUND),
-            _ if member_epoch < 0 && !self.has_members() => Ok(()),
-            _ => Err(ErrorCode::UNKNOWN_MEMBER_ID),
         }
     }
 }

@@ -59,8 +59,7 @@ impl Coordinator {
             response.error_code = error;
             return response;
         }
-        let consumer_group = view.consumer_group(&request.group_id);
-        let checked = consumer_group.map_or(Ok(()), |group| {
+        let checked = view.modern_group(&request.group_id).map_or(Ok(()), |group| {
             group.check_fetch(request.member_id.as_deref(), request.member_epoch)
         });
         if let Err(error) = checked {

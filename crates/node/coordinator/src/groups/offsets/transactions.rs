@@ -73,14 +73,11 @@ impl Coordinator {
             let instance_id = request.group_instance_id.as_deref();
             return group.check_commit_in_transaction(&request.member_id, instance_id, generation);
         }
-        if let Some(group) = self.uncommitted.consumer_group(id.as_str()) {
-            return group.check_commit_in_transaction(request).map_err(|error| match error {
+        if let Some(group) = self.uncommitted.modern_group(id.as_str()) {
+            return group.check_commit(None, request).map_err(|error| match error {
                 ErrorCode::STALE_MEMBER_EPOCH if !knows_errors => ErrorCode::ILLEGAL_GENERATION,
                 error => error,
             });
-        }
-        if let Some(group) = self.uncommitted.modern_group(id.as_str()) {
-            return group.check_commit(generation);
         }
         match generation {
             ..0 => Ok(()),

@@ -6,8 +6,7 @@
 //! Invariants:
 //! - [`ReplicatedState::replay`] and [`ReplicatedState::end_transaction`] are the only changes.
 //! - The maps share structure, so that a clone is cheap: a view of one moment.
-//! - Records of types that are not run here are kept as bytes and have no other effect, except that
-//!   streams groups are known by id.
+//! - Records of types that are not run here are kept as bytes and have no other effect.
 
 pub(crate) mod modern;
 pub(crate) mod offsets;
@@ -24,6 +23,7 @@ use protocol::wire::{DecodeError, Reader};
 
 use crate::groups::consumer::{ConsumerGroup, group_of};
 use crate::groups::share::{self, ShareGroup};
+use crate::groups::streams::{self, StreamsGroup};
 use crate::names::GroupId;
 use crate::record::Record;
 use offsets::{CommittedOffset, OffsetKey, Offsets};
@@ -36,7 +36,7 @@ pub struct ReplicatedState {
     pub(crate) offsets: Offsets,
     consumer_groups: OrdMap<GroupId, ConsumerGroup>,
     pub(crate) share_groups: OrdMap<GroupId, ShareGroup>,
-    streams_groups: OrdMap<GroupId, ()>,
+    pub(crate) streams_groups: OrdMap<GroupId, StreamsGroup>,
     kept: OrdMap<Vec<u8>, Vec<u8>>,
 }
 
@@ -96,13 +96,18 @@ impl ReplicatedState {
                 };
                 self.replay_offset(&key, value, producer_id);
             }
-            (key, value) => match (group_of(&key), share::group_of(&key)) {
-                (Some(id), _) => self.replay_consumer_group(&id.into(), &key, value.as_ref()),
-                (_, Some(id)) if value.is_some() || record.value.is_none() => {
+            (_, None) if record.value.is_some() => self.keep(record),
+            (key, value) => {
+                if let Some(id) = group_of(&key) {
+                    self.replay_consumer_group(&id.into(), &key, value.as_ref());
+                } else if let Some(id) = share::group_of(&key) {
                     self.replay_share_group(&id.into(), &key, value.as_ref());
+                } else if let Some(id) = streams::group_of(&key) {
+                    self.replay_streams_group(&id.into(), &key, value.as_ref());
+                } else {
+                    self.keep(record);
                 }
-                _ => self.keep(&key, record),
-            },
+            }
         }
         Ok(())
     }
@@ -191,17 +196,20 @@ impl ReplicatedState {
         }
     }
 
-    fn keep(&mut self, key: &GroupKey, record: &Record) {
+    /// A group is there from its first record to the tombstone of its epoch.
+    fn replay_streams_group(&mut self, id: &GroupId, key: &GroupKey, value: Option<&GroupValue>) {
+        if let (GroupKey::StreamsGroupMetadata(_), None) = (key, value) {
+            self.streams_groups.remove(id);
+        } else if value.is_some() || self.streams_groups.contains_key(id) {
+            self.streams_groups.entry(id.clone()).or_default().replay(key, value);
+        }
+    }
+
+    fn keep(&mut self, record: &Record) {
         match &record.value {
             Some(value) => self.kept.insert(record.key.clone(), value.clone()),
             None => self.kept.remove(&record.key),
         };
-        if let GroupKey::StreamsGroupMetadata(key) = key {
-            match record.value {
-                Some(_) => self.streams_groups.insert(key.group_id.as_str().into(), ()),
-                None => self.streams_groups.remove(key.group_id.as_str()),
-            };
-        }
     }
 }
 
@@ -230,8 +238,10 @@ fn decode_value(key: &GroupKey, record: &Record) -> Result<Option<GroupValue>, D
     };
     match &record.value {
         Some(value) if is_understood => decode(value).map(Some),
-        // The early access of Kafka 4.0 had other formats, which must not stop the load.
-        Some(value) if share::group_of(key).is_some() => Ok(decode(value).ok()),
+        // Early access releases of Kafka had other formats, which must not stop the load.
+        Some(value) if share::group_of(key).or(streams::group_of(key)).is_some() => {
+            Ok(decode(value).ok())
+        }
         _ => Ok(None),
     }
 }

@@ -1,27 +1,20 @@
 //! Groups of the newer protocols: consumer groups (KIP-848), share groups (KIP-932) and streams
 //! groups (KIP-1071).
-//!
-//! Streams groups are not run here; their records are kept, and show whether a group has members.
-//! Invariant: each key of their records begins with the record type and the name of the
-//! group, so that they are found by ranges of keys.
 
 use std::ops::Bound;
 
-use imbl::OrdMap;
+use protocol::ErrorCode;
+use protocol::generated::OffsetCommitRequest;
 
 use super::ReplicatedState;
 use crate::groups::consumer::ConsumerGroup;
 use crate::groups::consumer::draft::Draft;
 use crate::groups::share::ShareGroup;
 use crate::groups::share::draft::ShareDraft;
+use crate::groups::streams::StreamsGroup;
+use crate::groups::streams::draft::StreamsDraft;
 use crate::names::GroupId;
 use crate::record::Record;
-
-/// The record types of a streams group's member: current assignment, target assignment, and the
-/// member itself. Kafka refuses to load a log that deletes a member before its assignments.
-const STREAMS_MEMBER_RECORD_TYPES: [i16; 3] = [22, 21, 19];
-/// The other record types of a streams group, in the order in which Kafka deletes them.
-const STREAMS_GROUP_RECORD_TYPES: [i16; 3] = [20, 17, 23];
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ModernGroupType {
@@ -40,8 +33,7 @@ pub(crate) struct ModernGroup<'a> {
 enum Content<'a> {
     Consumer(&'a ConsumerGroup),
     Share(&'a ShareGroup),
-    /// The kept records of all groups.
-    Streams(&'a OrdMap<Vec<u8>, Vec<u8>>),
+    Streams(&'a StreamsGroup),
 }
 
 impl ModernGroupType {
@@ -75,8 +67,8 @@ impl ReplicatedState {
         if let Some((id, group)) = self.share_groups.get_key_value(id) {
             return Some(ModernGroup { id, content: Content::Share(group) });
         }
-        let (id, ()) = self.streams_groups.get_key_value(id)?;
-        Some(ModernGroup { id, content: Content::Streams(&self.kept) })
+        let (id, group) = self.streams_groups.get_key_value(id)?;
+        Some(ModernGroup { id, content: Content::Streams(group) })
     }
 
     /// The first id of a consumer or streams group from a bound on.
@@ -93,8 +85,9 @@ impl ReplicatedState {
             consumer.map(|(id, group)| ModernGroup { id, content: Content::Consumer(group) });
         let share = self.share_groups.iter();
         let share = share.map(|(id, group)| ModernGroup { id, content: Content::Share(group) });
-        let streams = self.streams_groups.keys();
-        let streams = streams.map(|id| ModernGroup { id, content: Content::Streams(&self.kept) });
+        let streams = self.streams_groups.iter();
+        let streams =
+            streams.map(|(id, group)| ModernGroup { id, content: Content::Streams(group) });
         consumer.chain(share).chain(streams)
     }
 }
@@ -112,14 +105,12 @@ impl<'a> ModernGroup<'a> {
         }
     }
 
-    /// The state in responses. Assignments of groups that are not run are not followed, so one with
-    /// members counts as stable.
+    /// The state in responses.
     pub(crate) fn state_name(&self) -> &'static str {
         match self.content {
             Content::Consumer(group) => group.state().name(),
             Content::Share(group) => group.state_name(),
-            Content::Streams(_) if self.has_members() => "Stable",
-            Content::Streams(_) => "Empty",
+            Content::Streams(group) => group.state_name(),
         }
     }
 
@@ -127,10 +118,7 @@ impl<'a> ModernGroup<'a> {
         match self.content {
             Content::Consumer(group) => group.has_members(),
             Content::Share(group) => group.has_members(),
-            Content::Streams(kept) => {
-                let mut types = STREAMS_MEMBER_RECORD_TYPES.into_iter();
-                types.any(|record_type| self.keys(kept, record_type).next().is_some())
-            }
+            Content::Streams(group) => group.has_members(),
         }
     }
 
@@ -138,7 +126,8 @@ impl<'a> ModernGroup<'a> {
     pub(crate) fn empty_since_ms(&self) -> Option<i64> {
         match self.content {
             Content::Consumer(group) => group.empty_since_ms(),
-            Content::Share(_) | Content::Streams(_) => None,
+            Content::Streams(group) => group.empty_since_ms(),
+            Content::Share(_) => None,
         }
     }
 
@@ -146,18 +135,9 @@ impl<'a> ModernGroup<'a> {
     pub(crate) fn is_subscribed(&self, topic: &str) -> bool {
         match self.content {
             Content::Consumer(group) => group.is_subscribed(topic),
-            Content::Share(_) | Content::Streams(_) => self.has_members(),
+            Content::Share(group) => group.has_members(),
+            Content::Streams(group) => group.is_subscribed(topic),
         }
-    }
-
-    /// The records that remove all members of a group that is not run here.
-    pub(crate) fn kept_member_tombstones(&self) -> Vec<Record> {
-        let Content::Streams(kept) = self.content else {
-            return Vec::new();
-        };
-        let types = STREAMS_MEMBER_RECORD_TYPES.into_iter();
-        let keys = types.flat_map(|record_type| self.keys(kept, record_type));
-        keys.cloned().map(tombstone).collect()
     }
 
     /// The records that delete the group without members. As in Kafka there are tombstones also for
@@ -176,35 +156,34 @@ impl<'a> ModernGroup<'a> {
                 draft.delete();
                 draft.into_records().expect("records with this name were read")
             }
-            Content::Streams(_) => {
-                let types = STREAMS_GROUP_RECORD_TYPES.into_iter();
-                types.map(|record_type| tombstone(self.key_prefix(record_type))).collect()
+            Content::Streams(group) => {
+                let mut draft = StreamsDraft::new(self.id.clone(), group.clone());
+                draft.delete();
+                draft.into_records().expect("records with this name were read")
             }
         }
     }
 
-    fn keys(
+    /// Checks that the sender may commit these offsets; `api_version` is none in a transaction.
+    pub(crate) fn check_commit(
         &self,
-        kept: &'a OrdMap<Vec<u8>, Vec<u8>>,
-        record_type: i16,
-    ) -> impl Iterator<Item = &'a Vec<u8>> + use<'a> {
-        let prefix = self.key_prefix(record_type);
-        kept.range(prefix.clone()..)
-            .map(|(key, _)| key)
-            .take_while(move |key| key.starts_with(&prefix))
+        api_version: Option<i16>,
+        request: &OffsetCommitRequest,
+    ) -> Result<(), ErrorCode> {
+        match (self.content, api_version) {
+            (Content::Consumer(group), Some(version)) => group.check_commit(version, request),
+            (Content::Consumer(group), None) => group.check_commit_in_transaction(request),
+            (Content::Share(_), _) => Err(ErrorCode::GROUP_ID_NOT_FOUND),
+            (Content::Streams(group), _) => group.check_commit(api_version, request),
+        }
     }
 
-    /// The record type and the name of the group: the whole key of records that a group has once.
-    fn key_prefix(&self, record_type: i16) -> Vec<u8> {
-        let id = self.id.as_str();
-        let size = i16::try_from(id.len()).expect("the name was read from a key of this form");
-        let mut prefix = record_type.to_be_bytes().to_vec();
-        prefix.extend(size.to_be_bytes());
-        prefix.extend(id.as_bytes());
-        prefix
+    /// Checks the member that a request for offsets names, if it does.
+    pub(crate) fn check_fetch(&self, member_id: Option<&str>, epoch: i32) -> Result<(), ErrorCode> {
+        match self.content {
+            Content::Consumer(group) => group.check_fetch(member_id, epoch),
+            Content::Share(_) => Ok(()),
+            Content::Streams(group) => group.check_fetch(member_id, epoch),
+        }
     }
-}
-
-fn tombstone(key: Vec<u8>) -> Record {
-    Record { key, value: None }
 }

@@ -4,7 +4,6 @@ use protocol::generated::share_group_describe_response::{
     Assignment, DescribedGroup, Member as DescribedMember, TopicPartitions,
 };
 
-use super::members::not_found;
 use super::{Member, assignor};
 use crate::groups::coordinator::Coordinator;
 use crate::groups::modern::error::GroupError;
@@ -19,7 +18,10 @@ impl Coordinator {
         let group = self.check_known(id).map_err(GroupError::from).and_then(|()| {
             let is_taken =
                 self.groups.contains_key(id) || self.committed.modern_group(id).is_some();
-            self.committed.share_groups.get(id).ok_or_else(|| not_found(id, is_taken))
+            self.committed
+                .share_groups
+                .get(id)
+                .ok_or_else(|| GroupError::not_found("share", id, is_taken))
         });
         match group {
             Ok(group) => DescribedGroup {

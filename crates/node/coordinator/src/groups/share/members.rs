@@ -3,7 +3,6 @@
 //! Departs from Kafka in that a member whose assignment is about to change gets a short heartbeat
 //! interval. In Kafka, the first member of a group waits a whole interval for its partitions.
 
-use protocol::ErrorCode;
 use protocol::generated::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
 use protocol::time::Now;
 
@@ -102,7 +101,7 @@ impl Coordinator {
             None if may_create && !is_taken => {
                 Ok(ShareDraft::new(id.clone(), ShareGroup::default()))
             }
-            None => Err(not_found(id.as_str(), is_taken)),
+            None => Err(GroupError::not_found("share", id.as_str(), is_taken)),
         }
     }
 
@@ -188,10 +187,4 @@ impl Coordinator {
         }
         Response::ShareHeartbeat((response, change))
     }
-}
-
-/// The error for an id without a share group.
-pub(super) fn not_found(id: &str, is_taken: bool) -> GroupError {
-    let reason = if is_taken { "is not a share group" } else { "not found" };
-    GroupError::new(ErrorCode::GROUP_ID_NOT_FOUND, format!("Group {id} {reason}."))
 }

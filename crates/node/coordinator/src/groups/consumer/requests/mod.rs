@@ -107,7 +107,7 @@ impl Coordinator {
         }
     }
 
-    /// Ends the rebalance in the history if the group, of either protocol, is stable or empty.
+    /// Ends the rebalance in the history if the group, of any protocol, is stable or empty.
     /// Drops the history of a group whose first records have failed.
     pub(crate) fn update_history(&mut self, now: Now, id: &GroupId) {
         let epoch = match (self.uncommitted.consumer_group(id.as_str()), self.groups.get(id)) {
@@ -118,7 +118,10 @@ impl Coordinator {
                 let is_settled = matches!(group.state(), GroupState::Stable | GroupState::Empty);
                 is_settled.then(|| group.generation())
             }
-            (None, None) => return self.histories.remove(id),
+            (None, None) => match self.uncommitted.streams_groups.get(id) {
+                Some(group) => self.histories.in_progress(id).and_then(|_| group.settled_epoch()),
+                None => return self.histories.remove(id),
+            },
         };
         if let Some(epoch) = epoch {
             self.histories.complete(now, id, epoch);

@@ -17,7 +17,8 @@ import org.apache.kafka.common.protocol.ApiKeys;
  * {@code Main HOST PORT restarted} sends those that are left for the same broker when it has been restarted.
  */
 public final class Main {
-    static final List<ApiKeys> KEYS = Stream.concat(unregisterController().stream(), Stream.of(
+    static final List<ApiKeys> KEYS = Stream.concat(
+        Stream.concat(unregisterController().stream(), topologyDescriptionUpdate().stream()), Stream.of(
         ApiKeys.PRODUCE, ApiKeys.FETCH, ApiKeys.LIST_OFFSETS, ApiKeys.METADATA, ApiKeys.OFFSET_COMMIT,
         ApiKeys.OFFSET_FETCH, ApiKeys.FIND_COORDINATOR, ApiKeys.JOIN_GROUP, ApiKeys.HEARTBEAT, ApiKeys.LEAVE_GROUP,
         ApiKeys.SYNC_GROUP, ApiKeys.DESCRIBE_GROUPS, ApiKeys.LIST_GROUPS, ApiKeys.API_VERSIONS, ApiKeys.CREATE_TOPICS,
@@ -29,6 +30,7 @@ public final class Main {
         ApiKeys.INITIALIZE_SHARE_GROUP_STATE, ApiKeys.READ_SHARE_GROUP_STATE, ApiKeys.WRITE_SHARE_GROUP_STATE,
         ApiKeys.DELETE_SHARE_GROUP_STATE, ApiKeys.READ_SHARE_GROUP_STATE_SUMMARY, ApiKeys.DESCRIBE_SHARE_GROUP_OFFSETS,
         ApiKeys.ALTER_SHARE_GROUP_OFFSETS, ApiKeys.DELETE_SHARE_GROUP_OFFSETS,
+        ApiKeys.STREAMS_GROUP_HEARTBEAT, ApiKeys.STREAMS_GROUP_DESCRIBE,
         ApiKeys.DESCRIBE_ACLS, ApiKeys.CREATE_ACLS, ApiKeys.DELETE_ACLS, ApiKeys.DESCRIBE_CONFIGS,
         ApiKeys.ALTER_CONFIGS, ApiKeys.ALTER_REPLICA_LOG_DIRS, ApiKeys.DESCRIBE_LOG_DIRS, ApiKeys.CREATE_PARTITIONS, ApiKeys.DELETE_GROUPS, ApiKeys.INCREMENTAL_ALTER_CONFIGS,
         ApiKeys.OFFSET_DELETE, ApiKeys.DESCRIBE_CLIENT_QUOTAS, ApiKeys.ALTER_CLIENT_QUOTAS,
@@ -76,6 +78,7 @@ public final class Main {
             TransactionCases.run(sweep);
             ConsumerGroupCases.run(sweep);
             ShareCases.run(sweep);
+            StreamsCases.run(sweep);
             DeletionCases.run(sweep);
             CreateTopicsCases.run(sweep);
             ConfigCases.run(sweep);
@@ -93,9 +96,16 @@ public final class Main {
         }
     }
 
-    /** Not there with the classes of Kafka 4.3. */
+    static Optional<ApiKeys> topologyDescriptionUpdate() {
+        return since44(93);
+    }
+
     static Optional<ApiKeys> unregisterController() {
-        int id = 94;
+        return since44(94);
+    }
+
+    /** Not there with the classes of Kafka 4.3. */
+    private static Optional<ApiKeys> since44(int id) {
         return ApiKeys.hasId(id) ? Optional.of(ApiKeys.forId(id)) : Optional.empty();
     }
 

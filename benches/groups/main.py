@@ -1,0 +1,160 @@
+"""Measures share groups and streams groups, for `cargo xtask bench groups`.
+
+Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS LOAD. LOAD is the program of this folder. Prints the
+figures as a JSON object.
+"""
+
+import json
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from itertools import pairwise
+from pathlib import Path
+
+from confluent_kafka.admin import AdminClient, NewTopic
+from measuring import Figures, cpu_seconds, resident_mib, steady
+from node import Launcher
+from process import Process
+from waiting import until
+
+# The heap of Kafka's start script. The harness's default would turn the optimizing compiler off.
+KAFKA_HEAP = "-Xms1G -Xmx1G"
+TOPIC = "jobs"
+JOB_MS, WORKERS = 5, 100
+
+
+class Nodes(Launcher):
+    LISTENERS = ("PLAINTEXT", "CONTROLLER")
+
+    def __init__(self, klamm: str, scratch: Path, servers: list[str], load: str) -> None:
+        super().__init__(klamm, scratch, servers)
+        self.load_program = load
+        for process in self.processes.values():
+            process.environment["KAFKA_HEAP_OPTS"] = KAFKA_HEAP
+        self.admin = AdminClient({"bootstrap.servers": self.addresses("PLAINTEXT"), "log_level": 0})
+
+    def properties(self, node: int) -> dict[str, object]:
+        count = len(self.ids)
+        internal = ("offsets.topic", "share.coordinator.state.topic")
+        return super().properties(node) | {
+            **{f"{topic}.num.partitions": 1 for topic in internal},
+            **{f"{topic}.replication.factor": count for topic in internal},
+            "share.coordinator.state.topic.min.isr": min(count, 2),
+            "min.insync.replicas": min(count, 2),
+        }
+
+    def all(self) -> list[Process]:
+        return list(self.processes.values())
+
+    def create_topics(self, names: list[str], partitions: int) -> None:
+        self.await_replicas()
+        topics = [NewTopic(name, partitions, len(self.ids)) for name in names]
+        for topic in topics:
+            self.admin.create_topics([topic])[topic.topic].result()
+        self.await_replicas()
+
+    def await_replicas(self) -> None:
+        def are_in_sync() -> bool:
+            command = [self.klamm, "cluster", "health", "--bootstrap-server", self.addresses("PLAINTEXT")]
+            if subprocess.run(command, capture_output=True, check=False).returncode != 0:
+                return False
+            return len(self.admin.list_topics().brokers) == len(self.ids)
+
+        until("all replicas are in sync", are_in_sync)
+
+    def command(self, *arguments: object) -> list[str]:
+        return [self.load_program, self.addresses("PLAINTEXT"), TOPIC, *map(str, arguments)]
+
+    def load(self, *arguments: object) -> Figures:
+        return json.loads(subprocess.check_output(self.command(*arguments)))
+
+
+def drain(nodes: Nodes, count: int, workers: int, limit: int = 0) -> Figures:
+    nodes.create_topics([TOPIC], 4)
+    nodes.load("fill", count)
+    return steady(nodes.all(), count, lambda: nodes.load("drain", count, workers, limit, 0))
+
+
+def backlog(nodes: Nodes, records: int, _: int) -> Figures:
+    nodes.create_topics([TOPIC], 4)
+    nodes.load("fill", records // 5)
+    figures = nodes.load("drain", records // 5, WORKERS, 0, JOB_MS)
+    return figures | {"ideal_percent": 100 * figures["per_s"] / (WORKERS * 1000 / JOB_MS)}
+
+
+def latency(nodes: Nodes, _: int, seconds: int) -> Figures:
+    nodes.create_topics([TOPIC], 4)
+    return nodes.load("latency", 2000, seconds * 2 // 3)
+
+
+def failover(nodes: Nodes, *_: int) -> Figures:
+    nodes.create_topics([TOPIC], 1)
+    with Process(nodes.scratch, "load", nodes.command("confirm", 100)) as load:
+
+        def times() -> list[int]:
+            load.check()
+            return list(map(int, load.output.read_text().split("\n")[:-1]))
+
+        def await_progress() -> int:
+            before = len(times())
+            until("jobs are confirmed", lambda: len(times()) > before + 200)
+            return before
+
+        await_progress()
+        gaps: list[int] = []
+        for process in nodes.all():
+            process.kill()
+            first = await_progress() - 1
+            gaps.append(max(later - earlier for earlier, later in pairwise(times()[first:])))
+            process.start()
+            nodes.await_replicas()
+    return {"max_ms": max(gaps)}
+
+
+def idle(nodes: Nodes, _: int, seconds: int) -> Figures:
+    groups, partitions, seconds = 100, 100, seconds // 3
+    nodes.create_topics([TOPIC], partitions)
+    nodes.load("fill", partitions)
+    nodes.load("drain", partitions, 1, 0, 0)
+    before_mib = resident_mib(nodes.all())
+    with Process(nodes.scratch, "load", nodes.command("idle", groups, partitions)) as load:
+        until("all groups are idle", lambda: load.check() or load.output.read_text())
+        # The first period lets Kafka's compiler finish.
+        for _ in range(2):
+            before = cpu_seconds(nodes.all())
+            time.sleep(seconds)
+        return {
+            "cpu_percent": 100 * (cpu_seconds(nodes.all()) - before) / seconds,
+            "kib": 1024 * (resident_mib(nodes.all()) - before_mib) / (groups * partitions),
+        }
+
+
+def streams(nodes: Nodes, *_: int) -> Figures:
+    topics, partitions = 50, 100
+    nodes.create_topics([f"{TOPIC}-{number}" for number in range(topics)], partitions)
+    figures = steady(nodes.all(), 1, lambda: nodes.load("settle", 500, topics, topics * partitions))
+    return figures | {"cpu_ms": figures["cpu_us"] / 1000}
+
+
+# The number of nodes, and a function of the nodes, RECORDS and SECONDS.
+SCENARIOS: dict[str, tuple[int, Callable[[Nodes, int, int], Figures]]] = {
+    "batches": (1, lambda nodes, records, _: drain(nodes, records // 2, 4)),
+    "single": (3, lambda nodes, records, _: drain(nodes, records // 200, 8, limit=1)),
+    "latency": (1, latency),
+    "backlog": (1, backlog),
+    "failover": (3, failover),
+    "idle": (1, idle),
+    "streams": (1, streams),
+}
+
+
+def main() -> None:
+    klamm, scratch, server, scenario, records, seconds, load = sys.argv[1:]
+    node_count, measure = SCENARIOS[scenario]
+    with Nodes(klamm, Path(scratch), [server] * node_count, load) as nodes:
+        print(json.dumps(measure(nodes, int(records), int(seconds))))
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,49 @@
+//! StreamsGroupTopologyDescriptionUpdate (key 93), version 0: a member of a streams group describes
+//! the nodes of its topology (KIP-1331).
+//!
+//! - READ on the group.
+//! - It needs no plugin. Without one, Kafka responds with UNSUPPORTED_VERSION.
+
+use std::sync::Arc;
+
+use coordinator::GroupError;
+use net::server::Handled;
+use protocol::generated::{
+    StreamsGroupTopologyDescriptionUpdateRequest as UpdateRequest,
+    StreamsGroupTopologyDescriptionUpdateResponse as UpdateResponse,
+};
+use protocol::wire::{Message, Reader};
+
+use super::coordinated::{ask, later};
+use super::streams_groups::check_group;
+use crate::api::{Call, Unanswerable};
+use crate::authorisation::Operation;
+use crate::broker::Broker;
+
+pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
+    let request: UpdateRequest<'_> = call.decode()?;
+    let mut response =
+        UpdateResponse { throttle_time_ms: call.throttle_time_ms(), ..Default::default() };
+    if let Err(error_code) = check_group(&broker, &call.context, Operation::Read, &request.group_id)
+    {
+        return call.answer(&UpdateResponse { error_code, ..response });
+    }
+    let partition = broker.groups.partition_for(&request.group_id);
+    let Call { context, frame, throttle, body_position, .. } = call;
+    let stored = ask(&broker, &context, partition, move |coordinator, now, caller| {
+        let mut body = Reader::new(&frame.bytes()[body_position..]);
+        let request = UpdateRequest::decode(&mut body, caller.api_version);
+        coordinator.update_topology_description(
+            now,
+            caller,
+            &request.expect("it was decoded before"),
+        )
+    });
+    Ok(later(context, throttle, async move {
+        let result: Result<(), GroupError> = stored.await?;
+        if let Err(GroupError { code, message }) = result {
+            (response.error_code, response.error_message) = (code, message.map(Into::into));
+        }
+        Ok(response)
+    }))
+}

@@ -1,0 +1,75 @@
+//! `klamm streams-groups` (`kafka-streams-groups`): lists, describes and deletes streams groups
+//! (KIP-1071), and resets or deletes their offsets.
+//!
+//! As in Kafka's tool, a failed request exits with 1, and a refusal for one group does not.
+
+mod change;
+mod describe;
+mod options;
+mod topology;
+
+use std::io;
+use std::process::ExitCode;
+
+use anyhow::{Result, anyhow};
+use client::Admin;
+use client::admin::StreamsGroupDescription;
+use client::exception::Exception;
+use inspection::failure::class_failure;
+use terminal::arguments::jopt::Parsed;
+use terminal::call::Call;
+use terminal::output::Output;
+
+use crate::cluster;
+use crate::commands::typed_groups::{self, STREAMS_GROUPS};
+use crate::commands::{consumer_groups, print_version};
+
+pub use options::TOOL;
+
+/// Runs the tool.
+///
+/// # Errors
+/// When the arguments are invalid. Later failures are printed, as by Kafka's tool.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let parsed = TOOL.read(&call.program, &call.arguments)?;
+    if parsed.values.has("version") {
+        return print_version(out);
+    }
+    let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));
+    options::check(&parsed.values).map_err(|message| refuse(&message))?;
+    let error = match cluster::run(act(&parsed, out)) {
+        Err(error) if !error.is::<io::Error>() => error,
+        outcome => return outcome,
+    };
+    if let Some(refused) = error.downcast_ref::<Exception>() {
+        return Err(refuse(&refused.message));
+    }
+    consumer_groups::print_failure("streams", &error, out)?;
+    Ok(ExitCode::FAILURE)
+}
+
+async fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<ExitCode> {
+    let (admin, values) = (typed_groups::admin(parsed).await?, &parsed.values);
+    if values.has("list") {
+        STREAMS_GROUPS.print_list(&admin, values, out).await?;
+        return Ok(ExitCode::SUCCESS);
+    }
+    let ids = STREAMS_GROUPS.selected(&admin, values).await?;
+    if values.has("describe") {
+        return describe::groups(&admin, described(&admin, &ids).await?, values, out).await;
+    } else if values.has("delete") {
+        change::delete_groups(&admin, ids, values, out).await?;
+    } else if values.has("reset-offsets") {
+        change::reset_offsets(&admin, described(&admin, &ids).await?, values, out).await?;
+    } else {
+        for group in described(&admin, &ids).await? {
+            change::delete_offsets(&admin, &group, values, out).await?;
+        }
+    }
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn described(admin: &Admin, ids: &[String]) -> Result<Vec<StreamsGroupDescription>> {
+    let outcomes = admin.describe_streams_topologies(ids).await.into_values();
+    Ok(outcomes.collect::<client::Result<_>>().map_err(class_failure)?)
+}
