@@ -37,10 +37,7 @@ def migrate(klamm, scratch, program):
 
 def in_streams_group(klamm, scratch, program):
     """A classic application changes to `group.protocol=streams`, and is inspected and deleted."""
-    with (
-        Cluster(klamm, scratch, 1, BROKER) as cluster,
-        ExtendedShop(cluster, scratch, program, {}) as shop,
-    ):
+    with Cluster(klamm, scratch, 1, BROKER) as cluster, Shop(cluster, scratch, program, {}) as shop:
         shop.start_input(seed=1)
         classic = shop.rust("classic")
         report_work(shop)

@@ -1,7 +1,5 @@
 //! The headers of a share group's dead letters (KIP-1191). All values are text.
 
-/// The prefix of all these headers.
-pub const PREFIX: &str = "__dlq.errors.";
 /// The topic of the original record.
 pub const TOPIC: &str = "__dlq.errors.topic";
 /// Its partition.
