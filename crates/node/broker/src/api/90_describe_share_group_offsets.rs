@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use coordinator::share_state::{SharePartitionKey, ShareState, StateRequest};
 use coordinator::{Coordinator, GroupId};
-use futures_util::future::join_all;
+use futures_util::{StreamExt, stream};
 use metadata::topic_names::SHARE_GROUP_STATE;
 use net::request_context::RequestContext;
 use net::server::Handled;
@@ -37,6 +37,8 @@ use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
+/// Bounds the memory of a request: a topic needs some KiB while it is described.
+const CONCURRENT_TOPICS_MAX: usize = 64;
 /// The timestamp in ListOffsets for the end of a partition.
 const LATEST: i64 = -1;
 
@@ -74,7 +76,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                     let topics = selection.into_iter().map(|(name, partitions)| {
                         describe_topic(&broker, &context, &id, name, partitions)
                     });
-                    entry.topics = join_all(Vec::from_iter(topics)).await;
+                    entry.topics =
+                        stream::iter(topics).buffered(CONCURRENT_TOPICS_MAX).collect().await;
                 }
                 Err(error_code) => entry.error_code = error_code,
             }
