@@ -14,21 +14,19 @@ use crate::program::TestDirectory;
 #[test]
 fn records_come_back_whatever_acks_and_codec_they_were_sent_with() {
     with_topic("client-records", 1, async |address| {
-        let mut expected = Vec::new();
+        let (mut consumer, mut offsets) = (subscribed(address).await, 0..);
         for acks in ["0", "1", "all"] {
-            for codec in ["none", "gzip", "snappy", "lz4", "zstd"] {
-                let settings = [("acks", acks), ("compression.type", codec)];
+            for (codec, offset) in
+                ["none", "gzip", "snappy", "lz4", "zstd"].iter().zip(&mut offsets)
+            {
+                let settings = [("acks", acks), ("compression.type", *codec)];
                 let value = format!("{acks} {codec} {}", "x".repeat(1_000));
                 produce(address, &settings, "topic", &[("key", &value)]).await;
-                expected.push(value);
+                // Without an acknowledgement, the next producer could overtake this one.
+                let record = read(&mut consumer, 1).await.remove(0);
+                assert_eq!((record.offset, text(record.value.as_deref())), (offset, value));
             }
         }
-        let mut consumer = subscribed(address).await;
-        let records = read(&mut consumer, expected.len()).await;
-        let values = records.iter().map(|record| text(record.value.as_deref()));
-        assert_eq!(values.collect::<Vec<_>>(), expected);
-        let offsets = records.iter().map(|record| record.offset);
-        assert!(offsets.eq(0..15));
     });
 }
 
