@@ -42,7 +42,8 @@ pub(crate) use reset::{ago_ms, moment_ms};
 
 // The parts that `share-groups` and `streams-groups` use too.
 pub(super) use delete::{delete_offsets, print_deletions};
-pub(super) use failure::{print_failure, tell_of_group};
+use failure::print_failure;
+pub(super) use failure::tell_of_group;
 pub(super) use members::assignment_cell;
 pub(super) use options::{check_describe, check_scenario, check_scope, check_values, timeout};
 pub(super) use reset::{named_partitions, new_offsets, print_plan, tell_of_active_group};
@@ -65,16 +66,23 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         validate_regex(regex, out)?;
         return Ok(ExitCode::SUCCESS);
     }
-    match act(&parsed, out) {
-        Ok(()) => Ok(ExitCode::SUCCESS),
-        Err(error) if error.is::<io::Error>() => Err(error),
-        Err(error) => match error.downcast_ref::<Exception>() {
-            Some(refused) => Err(refuse(&refused.message)),
-            None => {
-                print_failure("consumer", &error, out)?;
-                Ok(ExitCode::SUCCESS)
-            }
-        },
+    act(&parsed, out).or_else(|error| report_failure("consumer", error, refuse, out))?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Prints the failure of a group tool. Returns it instead if the arguments or the output caused it.
+pub(super) fn report_failure(
+    kind: &str,
+    error: anyhow::Error,
+    refuse: impl Fn(&str) -> anyhow::Error,
+    out: &mut dyn Output,
+) -> Result<()> {
+    if error.is::<io::Error>() {
+        return Err(error);
+    }
+    match error.downcast_ref::<Exception>() {
+        Some(refused) => Err(refuse(&refused.message)),
+        None => Ok(print_failure(kind, &error, out)?),
     }
 }
 

@@ -9,11 +9,9 @@ mod describe;
 mod options;
 mod resend;
 
-use std::io;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
-use client::exception::Exception;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -37,15 +35,13 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     }
     let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));
     options::check(&parsed.values).map_err(|message| refuse(&message))?;
-    let error = match cluster::run(act(&parsed, out)) {
-        Err(error) if !error.is::<io::Error>() && !parsed.values.has(RESEND) => error,
-        outcome => return outcome,
-    };
-    if let Some(refused) = error.downcast_ref::<Exception>() {
-        return Err(refuse(&refused.message));
+    let outcome = cluster::run(act(&parsed, out));
+    if parsed.values.has(RESEND) {
+        return outcome;
     }
-    consumer_groups::print_failure("share", &error, out)?;
-    Ok(ExitCode::SUCCESS)
+    outcome.or_else(|error| {
+        consumer_groups::report_failure("share", error, refuse, out).map(|()| ExitCode::SUCCESS)
+    })
 }
 
 async fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<ExitCode> {

@@ -8,13 +8,11 @@ mod describe;
 mod options;
 mod topology;
 
-use std::io;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use client::Admin;
 use client::admin::StreamsGroupDescription;
-use client::exception::Exception;
 use inspection::failure::class_failure;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
@@ -37,15 +35,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     }
     let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));
     options::check(&parsed.values).map_err(|message| refuse(&message))?;
-    let error = match cluster::run(act(&parsed, out)) {
-        Err(error) if !error.is::<io::Error>() => error,
-        outcome => return outcome,
-    };
-    if let Some(refused) = error.downcast_ref::<Exception>() {
-        return Err(refuse(&refused.message));
-    }
-    consumer_groups::print_failure("streams", &error, out)?;
-    Ok(ExitCode::FAILURE)
+    cluster::run(act(&parsed, out)).or_else(|error| {
+        consumer_groups::report_failure("streams", error, refuse, out).map(|()| ExitCode::FAILURE)
+    })
 }
 
 async fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<ExitCode> {
