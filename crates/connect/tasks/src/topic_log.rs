@@ -128,6 +128,11 @@ impl TopicLog {
         self.admin.cluster()
     }
 
+    /// Makes sure that the next end offsets do not come from a leader that has been replaced.
+    pub(crate) async fn confirm_leaders(&self) {
+        self.cluster().confirm_leaders(&self.partitions).await;
+    }
+
     /// Waits until the records up to the current high watermarks are applied. Cancel safe, and
     /// without a timeout of its own.
     pub async fn read_to_end(&self) -> Result<()> {

@@ -79,7 +79,12 @@ impl OffsetStore for TopicStore {
     /// The newest entry comes last, so it wins among keys for the same partition.
     async fn read(&self, connector: &str) -> Result<Vec<(Bytes, Bytes)>> {
         let (log, mut reading) = (Arc::clone(&self.log), JoinSet::new());
-        reading.spawn_on(async move { log.read_to_end().await }, &self.runtime);
+        let read_to_end = async move {
+            // A former leader's end offset would hide the latest offsets, and records would repeat.
+            log.confirm_leaders().await;
+            log.read_to_end().await
+        };
+        reading.spawn_on(read_to_end, &self.runtime);
         let read = reading.join_next().await.and_then(Result::ok);
         read.ok_or_else(|| Error::failed("the worker is stopping"))??;
         let mut entries =
