@@ -96,6 +96,13 @@ impl Fetcher {
     }
 
     async fn exchange(&mut self, request: Request, wait_max: Duration) {
+        let is_fetch = matches!(request.kind, Kind::Fetch { .. });
+        if is_fetch {
+            self.shared.demand.send_if_modified(|demand| {
+                demand.on_fetch_sent();
+                false
+            });
+        }
         let response = async {
             let connection = self.connect().await?;
             match &request.kind {
@@ -109,7 +116,6 @@ impl Fetcher {
                 }
             }
         };
-        let is_fetch = matches!(request.kind, Kind::Fetch { .. });
         let has_records = match response.await {
             Ok((acknowledged, parts)) => {
                 let failed =
