@@ -37,7 +37,7 @@ fn a_share_group_finishes_each_job_and_no_confirmed_one_returns() {
         expect_none(seed, outcome.violation);
         total += outcome.counters;
     }
-    assert!(total.confirmed > 200 && total.redelivered > 20, "{total}");
+    assert!(total.confirmed > 200 && total.under_one_leader > 20, "{total}");
 }
 
 #[test]

@@ -2,12 +2,15 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.time.Duration;
 import java.util.ArrayList;
+import java.util.Comparator;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
 import java.util.Optional;
+import java.util.Queue;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.ConcurrentLinkedQueue;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
@@ -17,19 +20,21 @@ import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.admin.ListShareGroupOffsetsSpec;
 import org.apache.kafka.clients.admin.NewTopic;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
+import org.apache.kafka.clients.consumer.ConsumerRecord;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
 import org.apache.kafka.clients.producer.KafkaProducer;
 import org.apache.kafka.clients.producer.ProducerRecord;
 import org.apache.kafka.common.KafkaException;
-import org.apache.kafka.common.TopicPartition;
+import org.apache.kafka.common.Metric;
 import org.apache.kafka.common.config.ConfigResource;
+import org.apache.kafka.common.errors.InvalidRecordStateException;
 import org.apache.kafka.common.serialization.LongDeserializer;
 import org.apache.kafka.common.serialization.LongSerializer;
 
 /**
  * Workers BOOTSTRAP REPLICAS STOP_FILE: produces numbered jobs in transactions, some of them aborted, until the file
  * exists, while a share group works on them. Prints the number of confirmed jobs as it grows, and exits with 1 if a
- * job is lost, is delivered after its acceptance was confirmed, or was aborted.
+ * job is lost, is delivered after its acceptance was confirmed, has two holders under one leader, or was aborted.
  */
 public final class Workers {
     private static final String NAME = "jobs";
@@ -41,13 +46,22 @@ public final class Workers {
     private static final int POISON = 997;
     /** A job with a multiple of this number fails at its first delivery. */
     private static final int FLAKY = 53;
+    private static final Duration LOCK_DURATION = Duration.ofSeconds(30);
 
     private final String bootstrap;
     /** The jobs that were accepted, or delivered if they are poison. */
     private final Set<Long> handled = ConcurrentHashMap.newKeySet();
     /** The time of each job's confirmation, by System.nanoTime. */
     private final Map<Long, Long> confirmed = new ConcurrentHashMap<>();
+    /** The start of each job's transaction, by the job's number divided by TRANSACTION_SIZE. */
+    private final Map<Long, Long> transactionStarts = new ConcurrentHashMap<>();
+    private final Queue<Delivery> deliveries = new ConcurrentLinkedQueue<>();
     private volatile boolean isDone;
+
+    private record Leadership(int partition, int epoch) {}
+
+    /** It is final if the broker has confirmed or refused its acceptance, and its lock cannot have ended before. */
+    private record Delivery(long job, Leadership appendedIn, int count, long receivedAt, boolean isFinal) {}
 
     private Workers(String bootstrap) {
         this.bootstrap = bootstrap;
@@ -85,8 +99,30 @@ public final class Workers {
             for (Thread thread : threads) {
                 thread.join();
             }
-            System.out.println(count + " jobs were handled");
+            System.out.println(count + " jobs were handled; " + checkHolders() + " redeliveries had one leader");
         }
+    }
+
+    /**
+     * A leadership has lasted at least until the last job that it appended was sent, so the earlier deliveries of its
+     * jobs have all come from one leader. Their counts must differ, and none may follow a final one. Returns the
+     * number of redeliveries among them.
+     */
+    private int checkHolders() {
+        Map<Leadership, Long> ends = new HashMap<>();
+        deliveries.forEach(it -> ends.merge(it.appendedIn(), transactionStarts.get(it.job() / TRANSACTION_SIZE), Math::max));
+        List<Delivery> early = deliveries.stream().filter(it -> it.receivedAt() < ends.get(it.appendedIn()))
+            .sorted(Comparator.comparingLong(Delivery::job).thenComparingInt(Delivery::count)).toList();
+        int redeliveries = 0;
+        for (int index = 1; index < early.size(); index++) {
+            Delivery one = early.get(index - 1);
+            Delivery next = early.get(index);
+            if (one.job() == next.job()) {
+                check(!one.isFinal() && one.count() < next.count(), "a job had two holders: " + one + ", " + next);
+                redeliveries++;
+            }
+        }
+        return redeliveries;
     }
 
     /** Returns the number of committed jobs. */
@@ -100,6 +136,7 @@ public final class Workers {
             producer.initTransactions();
             for (int round = 0; !Files.exists(stopFile); round++) {
                 boolean isAborted = round % 5 == 3;
+                transactionStarts.put(count / TRANSACTION_SIZE, System.nanoTime());
                 producer.beginTransaction();
                 for (int index = 0; index < TRANSACTION_SIZE; index++) {
                     long job = isAborted ? ABORTED : count++;
@@ -127,35 +164,48 @@ public final class Workers {
         config.put("max.poll.records", 40);
         try (var consumer = new KafkaShareConsumer<>(config, new LongDeserializer(), new LongDeserializer())) {
             consumer.subscribe(List.of(NAME));
+            Metric closeCount = consumer.metrics().values().stream()
+                .filter(metric -> metric.metricName().name().equals("connection-close-total")).findAny().orElseThrow();
             long previousPoll = System.nanoTime();
+            Object previousCloses = closeCount.metricValue();
             while (!isDone) {
                 long poll = System.nanoTime();
-                Map<Long, TopicPartition> accepted = new HashMap<>();
-                for (var record : consumer.poll(Duration.ofSeconds(1))) {
+                Object closes = closeCount.metricValue();
+                var records = consumer.poll(Duration.ofSeconds(1));
+                long receivedAt = System.nanoTime();
+                for (var record : records) {
                     long job = record.value();
                     check(job != ABORTED, "an aborted job was delivered: " + record);
                     check(confirmed.getOrDefault(job, poll) - previousPoll >= 0, "a confirmed job returned: " + record);
-                    boolean isFirst = record.deliveryCount().orElseThrow() == 1;
-                    if (job % POISON == 0 || job % FLAKY != 0 || !isFirst) {
+                    if (job % POISON == 0 || !fails(record)) {
                         handled.add(job);
                     }
-                    if (job % POISON == 0 || job % FLAKY == 0 && isFirst) {
-                        consumer.acknowledge(record, AcknowledgeType.RELEASE);
-                    } else {
-                        consumer.acknowledge(record);
-                        accepted.put(job, new TopicPartition(NAME, record.partition()));
-                    }
+                    consumer.acknowledge(record, fails(record) ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);
                 }
-                Map<TopicPartition, Optional<KafkaException>> results = new HashMap<>();
-                consumer.commitSync().forEach((partition, result) -> results.put(partition.topicPartition(), result));
-                accepted.forEach((job, partition) -> {
-                    if (Optional.empty().equals(results.get(partition))) {
-                        confirmed.putIfAbsent(job, System.nanoTime());
+                Map<Integer, Optional<KafkaException>> results = new HashMap<>();
+                consumer.commitSync().forEach((partition, result) -> results.put(partition.partition(), result));
+                boolean areLocksKept = closeCount.metricValue().equals(previousCloses)
+                    && System.nanoTime() - previousPoll < LOCK_DURATION.toNanos();
+                for (var record : records) {
+                    var result = fails(record) ? null : results.get(record.partition());
+                    boolean isConfirmed = result != null && result.isEmpty();
+                    boolean isRefused = result != null && result.orElse(null) instanceof InvalidRecordStateException;
+                    if (isConfirmed) {
+                        confirmed.putIfAbsent(record.value(), System.nanoTime());
                     }
-                });
+                    var appendedIn = new Leadership(record.partition(), record.leaderEpoch().orElseThrow());
+                    int count = record.deliveryCount().orElseThrow();
+                    boolean isFinal = (isConfirmed || isRefused) && areLocksKept;
+                    deliveries.add(new Delivery(record.value(), appendedIn, count, receivedAt, isFinal));
+                }
                 previousPoll = poll;
+                previousCloses = closes;
             }
         }
+    }
+
+    private static boolean fails(ConsumerRecord<Long, Long> record) {
+        return record.value() % POISON == 0 || record.value() % FLAKY == 0 && record.deliveryCount().orElseThrow() == 1;
     }
 
     private static boolean hasNoLag(Admin admin) throws InterruptedException {

@@ -1,8 +1,8 @@
 //! ShareFetch (key 78), versions 1 and 2: acknowledges records, and acquires others (KIP-932).
 //!
 //! - READ on the group and on each topic.
-//! - The response waits until the acknowledgements are stored. It has only partitions with
-//!   acknowledgements, records or an error.
+//! - The response waits until the acknowledgements are stored, and the leader has a lease for its
+//!   records. It has only partitions with acknowledgements, records or an error.
 //! - A fetch that renews locks or closes the session acquires nothing.
 //! - `BatchSize` is ignored: each range of acquired records is as long as possible.
 //! - A throttled client still gets its records. Kafka keeps them locked and sends none.
@@ -12,9 +12,11 @@ mod acquiring;
 #[path = "78_share_fetch/response.rs"]
 mod response;
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::ShareGroupSettings;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{ShareFetchRequest, ShareFetchResponse};
@@ -26,8 +28,8 @@ use super::share_sessions::{Acknowledgements, Resolver};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
 use crate::connection_state::ConnectionState;
-use crate::shares::{FINAL_EPOCH, INITIAL_EPOCH, Session};
-use acquiring::{Limits, ShareFetch, Target};
+use crate::shares::{FINAL_EPOCH, INITIAL_EPOCH, Session, Watchlist};
+use acquiring::{Limits, ShareFetch};
 
 /// The acquire mode in which `MaxRecords` is strict (KIP-1206).
 const RECORD_LIMIT: i8 = 1;
@@ -46,22 +48,29 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let mut resolver = Resolver::new(&broker, &call.context);
     let acknowledged =
         acknowledgements.apply(&mut resolver, &session, &settings, request.is_renew_ack);
-    let ids = update_session(&session, &request).into_iter();
-    let mut targets: Vec<_> = ids.map(|id| Target::new(id, resolver.find(id))).collect();
-    let unknown_count = targets.iter().filter(|target| target.is_unknown()).count();
+    let mut fetch = ShareFetch {
+        broker: Arc::clone(&broker),
+        context: call.context.clone(),
+        throttle: call.throttle,
+        limits: limits_of(&broker, &call, &request),
+        watchlist: begin_fetch(&session, &request, &settings),
+        session,
+        targets: BTreeMap::new(),
+    };
+    fetch.begin(&mut resolver);
+    let unknown_count = fetch.targets.values().filter(|target| target.is_unknown()).count();
     if request.share_session_epoch == FINAL_EPOCH || unknown_count > UNKNOWN_COUNT_MAX {
-        broker.shares.sessions.close(&session);
+        broker.shares.sessions.close(&fetch.session);
     }
     if request.share_session_epoch == FINAL_EPOCH || request.is_renew_ack {
-        targets.clear();
+        fetch.targets.clear();
+        fetch.limits.records_max = 0;
     }
-    let limits = limits_of(&broker, &call, &request);
-    let (context, throttle) = (call.context.clone(), call.throttle);
-    let mut fetch = ShareFetch { broker, context, throttle, session, settings, limits, targets };
     Ok(later(async move {
         fetch.acquire(wait).await;
-        fetch.session.on_fetch_ended();
-        fetch.respond(acknowledged.await)
+        let acknowledged = acknowledged.await;
+        fetch.await_leases().await;
+        fetch.respond(acknowledged)
     }))
 }
 
@@ -108,7 +117,11 @@ fn session_of(
     Ok(session)
 }
 
-fn update_session(session: &Session, request: &ShareFetchRequest<'_>) -> Vec<TopicIdPartition> {
+fn begin_fetch(
+    session: &Session,
+    request: &ShareFetchRequest<'_>,
+    settings: &ShareGroupSettings,
+) -> Watchlist {
     let id = |topic_id, partition| TopicIdPartition { topic_id, partition };
     let added = request.topics.iter().flat_map(|topic| {
         topic.partitions.iter().map(move |it| id(topic.topic_id, it.partition_index))
@@ -116,7 +129,7 @@ fn update_session(session: &Session, request: &ShareFetchRequest<'_>) -> Vec<Top
     let forgotten = request.forgotten_topics_data.iter().flat_map(|topic| {
         topic.partitions.iter().map(move |partition| id(topic.topic_id, *partition))
     });
-    session.update(added, forgotten)
+    session.begin_fetch(added, forgotten, settings)
 }
 
 fn limits_of(broker: &Broker, call: &Call, request: &ShareFetchRequest<'_>) -> Limits {

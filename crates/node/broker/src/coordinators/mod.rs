@@ -2,6 +2,7 @@
 //! that the node leads; `groups`, `transactions` and `share_state` connect the cores of the crate
 //! `coordinator` to it.
 
+mod durations;
 pub(crate) mod groups;
 mod runtime;
 pub(crate) mod share_state;

@@ -1,5 +1,5 @@
-//! The task that loads a share partition: it reads the state, restarts a stale one, and stores a
-//! start offset if there is none.
+//! The task that loads a share partition: it reads the state, restarts a stale one, stores a start
+//! offset if there is none, and waits until the lease of the former leader has ended.
 //!
 //! Departs from Kafka in that the start offset from `share.auto.offset.reset` is stored before the
 //! first delivery. Kafka stores it with the first acknowledgement, and with `latest` skips the
@@ -14,7 +14,7 @@ use protocol::ErrorCode;
 use protocol::generated::share::share_snapshot_value::StateBatch;
 use protocol::ids::{LeaderEpoch, Offset};
 use replica::Isolation;
-use replica::share::{LogHistory, SharePartition, ShareTotals};
+use replica::share::{LEASE_MS, LogHistory, SharePartition, ShareTotals};
 use tracing::warn;
 
 use super::partition::{LedShare, Life};
@@ -23,16 +23,27 @@ use crate::partitions::{LocalPartition, OffsetLookup, OffsetQuery};
 /// The backoff while a new leader does not know the end of its log yet (KIP-207).
 const OFFSET_BACKOFF: Duration = Duration::from_millis(50);
 
+/// The share partition that one replaces on this broker.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Predecessor {
+    pub(super) totals: ShareTotals,
+    /// If so, it has already waited for the lease of the former leader.
+    pub(super) has_same_epoch: bool,
+}
+
 impl LedShare {
     /// Loads the state, unless all sessions let go of the share partition first.
-    pub(super) async fn load(self: Arc<Self>, offset_reset: OffsetReset, totals: ShareTotals) {
+    pub(super) async fn load(self: Arc<Self>, offset_reset: OffsetReset, predecessor: Predecessor) {
         let clock = &self.owner.environment.clock;
         let began_ms = clock.monotonic_ms();
         while Arc::strong_count(&self) > 1 && self.check_leadership() {
-            match self.try_load(offset_reset).await {
+            match Box::pin(self.try_load(offset_reset)).await {
                 Ok((mut core, state_epoch)) => {
                     self.owner.counters.count_load(clock.monotonic_ms() - began_ms);
-                    core.totals = totals;
+                    if !predecessor.has_same_epoch {
+                        self.owner.environment.timers.sleep(Duration::from_millis(LEASE_MS)).await;
+                    }
+                    core.totals = predecessor.totals;
                     let mut state = self.lock();
                     if let Life::Loading = state.life {
                         state.life = Life::Active { core, state_epoch };

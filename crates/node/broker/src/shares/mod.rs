@@ -22,6 +22,7 @@ mod state_client;
 mod state_messages;
 mod status;
 mod storing;
+mod watchlist;
 
 use std::sync::Arc;
 
@@ -38,8 +39,9 @@ use session::Sessions;
 use state_client::StateClient;
 
 pub(crate) use partition::{AcknowledgeFailure, LedShare};
-pub(crate) use reading::{Polled, ShareRead};
+pub(crate) use reading::{Acquired, Polled, ShareRead};
 pub(crate) use session::{FINAL_EPOCH, INITIAL_EPOCH, Session, SessionGuard};
+pub(crate) use watchlist::Watchlist;
 
 pub(crate) struct Shares {
     pub(crate) coordinators: Arc<ShareCoordinators>,

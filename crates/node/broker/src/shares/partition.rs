@@ -18,14 +18,14 @@ use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use protocol::{ErrorCode, Uuid};
 use replica::share::{
-    Acknowledgement, AcknowledgementError, Blocker, SharePartition, ShareSettings, ShareTotals,
-    WriteId,
+    Acknowledgement, AcknowledgementError, Blocker, SharePartition, ShareSettings, WriteId,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
 use super::dead_letters::DeadLetterTopics;
 use super::gauges::ShareCounters;
+use super::loading::Predecessor;
 use super::state_client::StateClient;
 use crate::environment::Environment;
 use crate::findings::RaisedFinding;
@@ -63,18 +63,22 @@ pub(super) struct State {
     pub(super) has_task: bool,
     pub(super) is_writing_dead_letters: bool,
     pub(super) blocker: Option<(Blocker, RaisedFinding)>,
-    /// Acknowledgements that wait for their write, oldest first.
+    /// Acknowledgements and deliveries that wait for a write, in the order of the writes.
     pub(super) unstored: VecDeque<(WriteId, oneshot::Sender<Result<(), ErrorCode>>)>,
-    /// The fetches in progress, and some that have ended.
-    pub(super) fetches: Vec<WaitingFetch>,
+    /// One for each session that fetches this partition, and for some that have ended.
+    watchers: Vec<Watcher>,
 }
 
-pub(super) struct WaitingFetch {
-    pub(super) member: Arc<str>,
-    pub(super) listener: Weak<RecordsListener>,
-    /// The place of this partition in the fetch.
-    pub(super) place: usize,
+struct Watcher {
+    listener: Weak<RecordsListener>,
+    /// The place of this partition in the session.
+    place: usize,
+    /// Whether it was notified since its last attempt.
+    is_notified: bool,
 }
+
+/// Completes when a write is stored.
+pub(super) type Stored = oneshot::Receiver<Result<(), ErrorCode>>;
 
 pub(super) enum Life {
     Loading,
@@ -137,7 +141,8 @@ impl SharePartitions {
         }
         let mut table = lock(&self.table);
         let present = table.get(&key).and_then(Weak::upgrade);
-        let totals = present.as_ref().map(|it| it.totals()).unwrap_or_default();
+        let predecessor =
+            present.as_ref().and_then(|it| it.as_predecessor(leader_epoch)).unwrap_or_default();
         if let Some(present) = present.as_ref().filter(|it| it.keep_or_end(partition, is_joining)) {
             return Ok(Arc::clone(present));
         }
@@ -156,13 +161,13 @@ impl SharePartitions {
                 is_writing_dead_letters: false,
                 blocker: None,
                 unstored: VecDeque::new(),
-                fetches: Vec::new(),
+                watchers: Vec::new(),
             }),
         });
         table.insert(key, Arc::downgrade(&share));
         // Dropping the last reference to `present` locks the table.
         drop(table);
-        self.runtime.spawn(Arc::clone(&share).load(settings.offset_reset, totals));
+        self.runtime.spawn(Arc::clone(&share).load(settings.offset_reset, predecessor));
         Ok(share)
     }
 }
@@ -174,7 +179,7 @@ impl LedShare {
         settings: &ShareGroupSettings,
         member: &Arc<str>,
         acknowledgements: &[Acknowledgement],
-    ) -> Result<Option<oneshot::Receiver<Result<(), ErrorCode>>>, AcknowledgeFailure> {
+    ) -> Result<Option<Stored>, AcknowledgeFailure> {
         let now_ms = self.owner.environment.clock.monotonic_ms();
         let mut state = self.lock();
         state.settings = core_settings(settings);
@@ -185,11 +190,7 @@ impl LedShare {
         let write = write.ok_or(AcknowledgeFailure::Failed(ErrorCode::INVALID_RECORD_STATE))?;
         let write = write.map_err(AcknowledgeFailure::Refused)?;
         self.owner.counters.count_acknowledgements(acknowledgements);
-        Ok(write.map(|write| {
-            let (sender, stored) = oneshot::channel();
-            state.unstored.push_back((write, sender));
-            stored
-        }))
+        Ok(write.map(|write| state.await_write(write)))
     }
 
     pub(super) fn release_member(self: &Arc<Self>, member: &str) {
@@ -232,11 +233,11 @@ impl LedShare {
         lock(&self.state)
     }
 
-    fn totals(&self) -> ShareTotals {
-        match &self.lock().life {
-            Life::Active { core, .. } => core.totals,
-            Life::Loading | Life::Ended(_) => ShareTotals::default(),
-        }
+    fn as_predecessor(&self, leader_epoch: LeaderEpoch) -> Option<Predecessor> {
+        let Life::Active { core, .. } = &self.lock().life else {
+            return None;
+        };
+        Some(Predecessor { totals: core.totals, has_same_epoch: self.leader_epoch == leader_epoch })
     }
 
     /// Returns whether it can be used; otherwise it has ended.
@@ -259,21 +260,39 @@ impl State {
     /// Drops the core. Acknowledgements that wait may or may not have been stored.
     pub(super) fn end(&mut self, error: Option<ErrorCode>) {
         (self.life, self.blocker) = (Life::Ended(error), None);
-        self.fail_acknowledgements(error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER));
+        self.fail_unstored(error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         self.notify_fetches();
     }
 
-    pub(super) fn fail_acknowledgements(&mut self, error: ErrorCode) {
+    pub(super) fn await_write(&mut self, write: WriteId) -> Stored {
+        let (sender, stored) = oneshot::channel();
+        let index = self.unstored.partition_point(|(other, _)| *other <= write);
+        self.unstored.insert(index, (write, sender));
+        stored
+    }
+
+    pub(super) fn fail_unstored(&mut self, error: ErrorCode) {
         for (_, sender) in self.unstored.drain(..) {
             // The client may have disconnected.
             let _ = sender.send(Err(error));
         }
     }
 
+    /// Has the listener notified of the next change. Returns the number of sessions that watch.
+    pub(super) fn watch(&mut self, listener: &Arc<RecordsListener>, place: usize) -> usize {
+        let listener = Arc::downgrade(listener);
+        self.watchers.retain(|it| it.listener.strong_count() > 0 && !it.listener.ptr_eq(&listener));
+        self.watchers.push(Watcher { listener, place, is_notified: false });
+        self.watchers.len()
+    }
+
     pub(super) fn notify_fetches(&mut self) {
-        self.fetches.retain(|fetch| {
-            fetch.listener.upgrade().inspect(|listener| listener.notify(fetch.place)).is_some()
-        });
+        for watcher in self.watchers.iter_mut().filter(|it| !it.is_notified) {
+            watcher.is_notified = true;
+            if let Some(listener) = watcher.listener.upgrade() {
+                listener.notify(watcher.place);
+            }
+        }
     }
 }
 

@@ -4,7 +4,9 @@
 //! Invariant: an attempt that finds nothing has registered the fetch's listener for every event
 //! that could change that, before it looked.
 
+use std::ops::Range;
 use std::sync::Arc;
+use std::time::Duration;
 
 use config::ShareGroupSettings;
 use net::file_slice::FileSlice;
@@ -14,8 +16,11 @@ use replica::share::{Acquisition, Delivery};
 use replica::{ClientRead, Isolation};
 
 use super::log_batches::{LogBatches, Scan};
-use super::partition::{LedShare, Life, WaitingFetch, core_settings};
+use super::partition::{LedShare, Life, Stored, core_settings};
 use crate::partitions::{Found, LocalPartition, ReadLimits, RecordsListener, RecordsWait};
+
+/// The longest wait for a lease. The locks of all records in the response run meanwhile.
+const LEASE_TIMEOUT_MS: u64 = 5_000;
 
 /// The request of a fetch to one partition.
 pub(crate) struct ShareRead<'a> {
@@ -32,12 +37,21 @@ pub(crate) struct ShareRead<'a> {
 
 /// The result of an attempt.
 pub(crate) enum Polled {
-    /// Whole batches, and the records among them that the member has acquired.
-    Records(FileSlice, Delivery),
+    Records(Acquired),
     /// The listener is notified when another attempt may find records.
     Waiting(Option<RecordsWait>),
+    /// As `Waiting`, and no fetch with the same settings would find records either.
+    AtEnd(RecordsWait),
     /// The share partition has ended; its successor has the records.
     Replaced,
+}
+
+/// Whole batches, and the records among them that the member has acquired.
+pub(crate) struct Acquired {
+    pub(crate) slice: FileSlice,
+    pub(crate) delivery: Delivery,
+    /// The write that renews the lease if it had ended, and the deadline for it.
+    lease: Option<(Stored, u64)>,
 }
 
 impl LedShare {
@@ -55,11 +69,7 @@ impl LedShare {
         let (fetch_offset, fair_size) = {
             let state = &mut *self.lock();
             state.settings = core_settings(read.settings);
-            let (member, listener) = (Arc::clone(read.member), Arc::downgrade(read.listener));
-            state
-                .fetches
-                .retain(|it| it.listener.strong_count() > 0 && !it.listener.ptr_eq(&listener));
-            state.fetches.push(WaitingFetch { member, listener, place: read.place });
+            let member_count = state.watch(read.listener, read.place);
             let core = match &state.life {
                 Life::Loading => return Ok(Polled::Waiting(None)),
                 Life::Active { core, .. } => core,
@@ -68,11 +78,38 @@ impl LedShare {
             let Some(fetch_offset) = core.next_fetch_offset(&state.settings) else {
                 return Ok(Polled::Waiting(None));
             };
-            let waiting = state.fetches.iter().map(|fetch| &fetch.member);
-            (fetch_offset, core.fair_size(&state.settings, waiting))
+            (fetch_offset, state.settings.fair_size(member_count))
         };
         let read = ShareRead { records_max: read.records_max.min(fair_size), ..*read };
-        self.read_from(partition, &read, fetch_offset).await
+        self.read_from(partition, &read, fetch_offset, fair_size).await
+    }
+
+    /// Returns whether the records may be sent. Otherwise their delivery is undone.
+    pub(crate) async fn await_lease(
+        self: &Arc<Self>,
+        member: &str,
+        acquired: &mut Acquired,
+    ) -> bool {
+        let mut has_lease = true;
+        if let Some((stored, deadline_ms)) = acquired.lease.take() {
+            let environment = &self.owner.environment;
+            let left_ms = deadline_ms.saturating_sub(environment.clock.monotonic_ms());
+            has_lease = tokio::select! {
+                biased;
+                result = stored => result == Ok(Ok(())),
+                () = environment.timers.sleep(Duration::from_millis(left_ms)) => {
+                    self.lock().on_write_late();
+                    false
+                }
+            };
+        }
+        let mut state = self.lock();
+        if has_lease && matches!(&state.life, Life::Active { core, .. } if core.can_deliver()) {
+            return true;
+        }
+        self.change(&mut state, |core, _| core.withdraw(member, &acquired.delivery));
+        state.notify_fetches();
+        false
     }
 
     async fn read_from(
@@ -80,6 +117,7 @@ impl LedShare {
         partition: &Arc<LocalPartition>,
         read: &ShareRead<'_>,
         fetch_offset: Offset,
+        fair_size: i64,
     ) -> Result<Polled, ErrorCode> {
         let isolation = read.isolation();
         let request = ClientRead {
@@ -94,7 +132,7 @@ impl LedShare {
             Err(ErrorCode::OFFSET_OUT_OF_RANGE) => {
                 let log_start_offset = partition.log().log_start_offset();
                 if fetch_offset >= log_start_offset {
-                    return read.wait_beyond(partition, fetch_offset);
+                    return read.wait_beyond(partition, fetch_offset, Polled::AtEnd);
                 }
                 self.change(&mut self.lock(), |core, _| core.skip_to(log_start_offset));
                 return Ok(read.retry());
@@ -102,11 +140,15 @@ impl LedShare {
             found => found?,
         };
         let readable_end = found.bounds.end(isolation);
+        if fetch_offset >= readable_end {
+            return read.wait_beyond(partition, fetch_offset, Polled::AtEnd);
+        }
+        let wait = || read.wait_beyond(partition, readable_end, |it| Polled::Waiting(Some(it)));
         let Found::Records { slice, first_batch_size, continues_elsewhere } = found.found else {
-            return read.wait_beyond(partition, readable_end.max(fetch_offset));
+            return wait();
         };
         if slice.size < first_batch_size || slice.size < read.bytes_min && !continues_elsewhere {
-            return read.wait_beyond(partition, readable_end);
+            return wait();
         }
         let scanned = LogBatches::scan(&Scan {
             slice: &slice,
@@ -120,19 +162,33 @@ impl LedShare {
             member: read.member,
             now_ms: self.owner.environment.clock.monotonic_ms(),
             records_max: read.records_max,
+            fair_size,
             is_record_limit: read.is_record_limit,
             is_first: read.limits.at_least_one_batch,
             fetch_offset,
             batches: &scanned.batches,
         };
-        let acquired =
-            self.change(&mut self.lock(), |core, settings| core.acquire(settings, &acquisition));
-        let acquired = acquired.unwrap_or_default();
-        let (Some(first), Some(last)) = (acquired.ranges.first(), acquired.ranges.last()) else {
-            return Ok(read.retry());
-        };
-        let slice = scanned.cut(&slice, &(first.offsets.start..last.offsets.end));
-        Ok(Polled::Records(slice, acquired))
+        Ok(self
+            .acquire(&acquisition, |offsets| scanned.cut(&slice, &offsets))
+            .map_or_else(|| read.retry(), Polled::Records))
+    }
+
+    /// None if no record is available. `cut` returns the batches that have these offsets.
+    fn acquire(
+        self: &Arc<Self>,
+        acquisition: &Acquisition<'_>,
+        cut: impl FnOnce(Range<Offset>) -> FileSlice,
+    ) -> Option<Acquired> {
+        let mut state = self.lock();
+        let (delivery, write) = self.change(&mut state, |core, settings| {
+            let delivery = core.acquire(settings, acquisition);
+            let has_records = delivery.size > 0;
+            (delivery, has_records.then(|| core.require_lease(acquisition.now_ms)).flatten())
+        })?;
+        let offsets = delivery.ranges.first()?.offsets.start..delivery.ranges.last()?.offsets.end;
+        let deadline_ms = acquisition.now_ms + LEASE_TIMEOUT_MS;
+        let lease = write.map(|write| (state.await_write(write), deadline_ms));
+        Some(Acquired { slice: cut(offsets), delivery, lease })
     }
 }
 
@@ -150,12 +206,13 @@ impl ShareRead<'_> {
         &self,
         partition: &Arc<LocalPartition>,
         seen: Offset,
+        polled: impl FnOnce(RecordsWait) -> Polled,
     ) -> Result<Polled, ErrorCode> {
         let isolation = Some(self.isolation());
         // The fetch keeps its own deadline.
         let wait =
             partition.wait_for_records(isolation, seen, u64::MAX, self.listener, self.place)?;
-        Ok(wait.map_or_else(|| self.retry(), |wait| Polled::Waiting(Some(wait))))
+        Ok(wait.map_or_else(|| self.retry(), polled))
     }
 
     /// Has the fetch make another attempt, because this one has changed what there is to read.

@@ -16,6 +16,7 @@ use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 
 use super::partition::{LedShare, SharePartitions};
+use super::watchlist::Watchlist;
 use crate::partitions::LocalPartition;
 
 /// The epoch of the request that opens a session.
@@ -50,6 +51,8 @@ struct State {
     /// The end of the last fetch, on the monotonic clock.
     fetched_ms: Option<u64>,
     fetched: BTreeSet<TopicIdPartition>,
+    /// None during a fetch.
+    watchlist: Option<Watchlist>,
     /// The share partitions that it fetches, or still has locks in.
     held: BTreeMap<TopicIdPartition, Arc<LedShare>>,
 }
@@ -130,23 +133,39 @@ impl Sessions {
 }
 
 impl Session {
-    /// Adds and removes partitions, and returns all that the session fetches. Each call begins with
-    /// another partition, so that none starves.
-    pub(crate) fn update(
+    /// Adds and removes partitions, and lends a fetch all that the session has then.
+    pub(crate) fn begin_fetch(
         &self,
         added: impl Iterator<Item = TopicIdPartition>,
         forgotten: impl Iterator<Item = TopicIdPartition>,
-    ) -> Vec<TopicIdPartition> {
-        let State { fetch_count, fetched, held, .. } = &mut *lock(&self.state);
+        settings: &ShareGroupSettings,
+    ) -> Watchlist {
+        let State { fetch_count, fetched_ms, fetched, watchlist, held, .. } =
+            &mut *lock(&self.state);
         fetched.extend(added);
         for id in forgotten {
             fetched.remove(&id);
         }
-        held.retain(|id, share| fetched.contains(id) || share.has_locks_of(&self.member));
-        let mut ids = Vec::from_iter(fetched.iter().copied());
-        ids.rotate_left(fetch_count.checked_rem(fetched.len()).unwrap_or(0));
+        if held.keys().ne(fetched.iter()) {
+            held.retain(|id, share| fetched.contains(id) || share.has_locks_of(&self.member));
+        }
+        let is_back = fetched_ms.is_none_or(|ms| self.now_ms() > ms + ABSENCE_MS);
+        let is_current = |it: &Watchlist| {
+            !is_back && it.settings == *settings && it.ids.iter().eq(fetched.iter())
+        };
+        let mut watchlist = watchlist
+            .take()
+            .filter(is_current)
+            .unwrap_or_else(|| Watchlist::new(fetched.iter().copied().collect(), settings));
+        (watchlist.turn, watchlist.is_back) = (*fetch_count, is_back);
         *fetch_count += 1;
-        ids
+        watchlist
+    }
+
+    pub(crate) fn end_fetch(&self, watchlist: Watchlist) {
+        let mut state = lock(&self.state);
+        state.fetched_ms = Some(self.now_ms());
+        state.watchlist = state.next_epoch.and(Some(watchlist));
     }
 
     /// The share partition to fetch from, which the session holds from now on.
@@ -157,13 +176,12 @@ impl Session {
         &self,
         partition: &Arc<LocalPartition>,
         settings: &ShareGroupSettings,
-        is_first_attempt: bool,
+        is_back: bool,
     ) -> Result<Arc<LedShare>, ErrorCode> {
         let id @ TopicIdPartition { topic_id, partition: index } = partition.id();
         let mut state = lock(&self.state);
         let held = state.held.get(&id);
-        let is_back = state.fetched_ms.is_none_or(|ms| self.now_ms() > ms + ABSENCE_MS);
-        let is_joining = is_first_attempt && (held.is_none() || is_back);
+        let is_joining = held.is_none() || is_back;
         if let Some(share) = held.filter(|share| !is_joining && share.serves(partition)) {
             return Ok(Arc::clone(share));
         }
@@ -176,10 +194,6 @@ impl Session {
     /// Drops a share partition that has moved to another broker. Returns whether it was held.
     pub(crate) fn let_go(&self, id: TopicIdPartition) -> bool {
         lock(&self.state).held.remove(&id).is_some()
-    }
-
-    pub(crate) fn on_fetch_ended(&self) {
-        lock(&self.state).fetched_ms = Some(self.now_ms());
     }
 
     pub(crate) fn held(&self, id: TopicIdPartition) -> Option<Arc<LedShare>> {

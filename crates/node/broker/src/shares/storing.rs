@@ -11,7 +11,7 @@ use protocol::ErrorCode;
 use replica::share::ShareWrite;
 use tracing::warn;
 
-use super::partition::{LedShare, Life};
+use super::partition::{LedShare, Life, State};
 
 /// The backoff after an error that the state client does not retry itself.
 const BACKOFF: Duration = Duration::from_secs(5);
@@ -52,7 +52,7 @@ impl LedShare {
             return Step::End;
         };
         let has_backoff_ended = core.expire(&state.settings, now_ms);
-        let step = match core.next_write() {
+        let step = match core.next_write(now_ms) {
             Some(write) => Step::Store(write, *state_epoch),
             None => {
                 core.next_deadline_ms(&state.settings, now_ms).map_or(Step::End, Step::WaitUntil)
@@ -133,7 +133,8 @@ impl LedShare {
                 warn!(group, %partition, ?error, "{action} share state: retrying");
                 let is_timeout = error == ErrorCode::COORDINATOR_NOT_AVAILABLE;
                 let reported = if is_timeout { error } else { ErrorCode::UNKNOWN_SERVER_ERROR };
-                self.lock().fail_acknowledgements(reported);
+                self.lock().on_write_late();
+                self.lock().fail_unstored(reported);
                 if !is_timeout {
                     self.owner.environment.timers.sleep(BACKOFF).await;
                 }
@@ -154,6 +155,15 @@ impl LedShare {
         let mut state = self.lock();
         if !matches!(state.life, Life::Ended(_)) {
             state.end(error);
+        }
+    }
+}
+
+impl State {
+    /// Stops deliveries until the pending write is stored.
+    pub(super) fn on_write_late(&mut self) {
+        if let Life::Active { core, .. } = &mut self.life {
+            core.on_store_failed();
         }
     }
 }

@@ -312,7 +312,7 @@ families! {
         "kafka_server_sharegroupmetrics_deadletterqueuefailedproducerequests_total",
         "Produce requests for dead letters that failed.";
     SHARE_FETCH_REQUESTS, Counter, "kafka_server_brokertopicmetrics_totalsharefetchrequests_total",
-        "Partitions read by share fetches.";
+        "Share fetches, once for each of their topics.";
     FAILED_SHARE_FETCH_REQUESTS, Counter,
         "kafka_server_brokertopicmetrics_failedsharefetchrequests_total",
         "Partitions of share fetches that failed.";
@@ -326,6 +326,10 @@ families! {
         "Partitions of __share_group_state led by this broker, by state: loading, active.";
     SHARE_COORDINATOR_WRITES, Counter, "kafka_server_share_coordinator_metrics_write_total",
         "Writes of a share partition's state that this broker has coordinated.";
+    SHARE_WRITE_TIME_AVG, Gauge, "kafka_server_share_coordinator_metrics_write_latency_avg",
+        "Average time until a write of the state is committed, in milliseconds.";
+    SHARE_WRITE_TIME_MAX, Gauge, "kafka_server_share_coordinator_metrics_write_latency_max",
+        "Longest time until a write of the state is committed, in milliseconds.";
     SHARE_LOAD_TIME_AVG, Gauge, "kafka_server_share_coordinator_metrics_partition_load_time_avg",
         "Average time to load a partition of __share_group_state, in milliseconds.";
     SHARE_LOAD_TIME_MAX, Gauge, "kafka_server_share_coordinator_metrics_partition_load_time_max",

@@ -4,10 +4,9 @@
 //! From half the delivery limit on, each delivery has half the records of the one before, and the
 //! last has a single record. So a record that makes its consumer fail takes no other with it.
 //!
-//! Departs from Kafka in that the window is divided among the members that hold or await records.
+//! Departs from Kafka in that the window is divided among the members that fetch the partition.
 //! In Kafka, four fetches of 500 records take it all while the other members idle.
 
-use std::collections::BTreeSet;
 use std::ops::Range;
 use std::sync::Arc;
 
@@ -29,8 +28,10 @@ pub struct LogBatch {
 pub struct Acquisition<'a> {
     pub member: &'a Arc<str>,
     pub now_ms: u64,
-    /// At most the member's [part](SharePartition::fair_size) of the window.
+    /// At most `fair_size`.
     pub records_max: i64,
+    /// The member's [part](ShareSettings::fair_size) of the window. Only a first batch exceeds it.
+    pub fair_size: i64,
     /// Whether `records_max` is strict (KIP-1206). Otherwise the last batch is completed.
     pub is_record_limit: bool,
     /// Whether the response has no records of another partition.
@@ -59,26 +60,27 @@ pub struct Delivery {
     size_max: Option<i64>,
 }
 
+impl ShareSettings {
+    /// The most records for one of this many members.
+    #[must_use]
+    pub fn fair_size(&self, member_count: usize) -> i64 {
+        match member_count {
+            0 | 1 => i64::MAX,
+            count => (self.window_size_max / count as i64).max(1),
+        }
+    }
+}
+
 impl SharePartition {
-    /// The offset to read next; none while the window is full and has no available record.
+    /// The offset to read next; none while the window is full and has no available record, or a
+    /// write is failing.
     #[must_use]
     pub fn next_fetch_offset(&self, settings: &ShareSettings) -> Option<Offset> {
+        if !self.can_deliver() {
+            return None;
+        }
         let available = self.window.spans().iter().find(|span| self.is_deliverable(span));
         available.map(|span| span.first).or(self.has_room(settings).then(|| self.window.end()))
-    }
-
-    /// The most records for one of the `waiting` members.
-    #[must_use]
-    pub fn fair_size<'a>(
-        &'a self,
-        settings: &ShareSettings,
-        waiting: impl Iterator<Item = &'a Arc<str>>,
-    ) -> i64 {
-        let holders = self.window.spans().iter().filter_map(Span::lock).map(|(holder, _)| holder);
-        match BTreeSet::from_iter(holders.chain(waiting)).len() {
-            0 | 1 => i64::MAX,
-            count => (settings.window_size_max / count as i64).max(1),
-        }
     }
 
     pub fn acquire(&mut self, settings: &ShareSettings, request: &Acquisition<'_>) -> Delivery {
@@ -88,10 +90,13 @@ impl SharePartition {
         let mut delivery = Delivery::default();
         let mut position = request.fetch_offset.max(self.window.start());
         for LogBatch { offsets, is_deliverable } in request.batches {
-            if delivery.size >= request.records_max {
+            let batch = offsets.start.max(position)..offsets.end.max(position);
+            let is_unfair = !request.is_record_limit
+                && delivery.size > 0
+                && batch.end.0 - batch.start.0 > request.fair_size - delivery.size;
+            if is_unfair || delivery.size >= request.records_max {
                 break;
             }
-            let batch = offsets.start.max(position)..offsets.end.max(position);
             self.archive(position..batch.start);
             position = batch.end;
             if batch.start >= self.window.end() && !self.has_room(settings) {

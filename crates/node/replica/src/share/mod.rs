@@ -24,6 +24,7 @@
 mod acknowledge;
 mod acquire;
 mod dead_letters;
+mod lease;
 mod status;
 #[cfg(test)]
 mod tests;
@@ -39,6 +40,8 @@ use protocol::ids::Offset;
 pub use acknowledge::{Acknowledgement, AcknowledgementError};
 pub use acquire::{AcquiredRange, Acquisition, Delivery, LogBatch};
 pub use dead_letters::{DeadLetterCause, DeadLetters};
+pub use lease::LEASE_MS;
+use lease::Lease;
 pub use status::{BlockCause, Blocker, ShareCounts, ShareTotals};
 pub use truncation::LogHistory;
 use window::{RecordState, Span, Window};
@@ -83,6 +86,7 @@ pub struct SharePartition {
     /// The write that changes are being collected for.
     open_write: WriteId,
     stored_write: WriteId,
+    lease: Lease,
     /// The time at which the oldest record of the window became that, on the monotonic clock.
     started_ms: u64,
     /// A leader that loads the share partition again keeps them.
@@ -98,6 +102,7 @@ impl SharePartition {
             window: Window::load(start_offset, batches),
             open_write: WriteId(1),
             stored_write: WriteId(0),
+            lease: Lease::NONE,
             started_ms: now_ms,
             totals: ShareTotals::default(),
         }
@@ -127,12 +132,15 @@ impl SharePartition {
         has_ended
     }
 
-    /// Takes the collected changes; none if there are none, or while an earlier write is pending.
-    pub fn next_write(&mut self) -> Option<ShareWrite> {
+    /// Takes the collected changes; none if there are none and the lease needs no write, or while
+    /// an earlier write is pending.
+    pub fn next_write(&mut self, now_ms: u64) -> Option<ShareWrite> {
         let (id, spans) = (self.open_write, self.window.spans());
-        if self.stored_write.0 + 1 != id.0 || spans.iter().all(|span| span.write != id) {
+        let is_due = self.lease.required_write == id || spans.iter().any(|span| span.write == id);
+        if self.stored_write.0 + 1 != id.0 || !is_due {
             return None;
         }
+        self.lease.on_sent(now_ms);
         self.open_write.0 += 1;
         Some(self.write(id))
     }
@@ -147,6 +155,7 @@ impl SharePartition {
     pub fn on_stored(&mut self, now_ms: u64, id: WriteId) {
         let start = self.window.start();
         self.stored_write = id;
+        self.lease.on_stored();
         self.window.settle(id);
         if self.window.start() != start {
             self.started_ms = now_ms;
@@ -168,10 +177,11 @@ impl SharePartition {
     /// Whether it has nothing to do, and loading the stored state would give the same window.
     #[must_use]
     pub fn is_idle(&self) -> bool {
-        self.window.spans().iter().all(|span| {
+        let is_settled = |span: &Span| {
             (span.is_done() || span.state == RecordState::Available)
                 && span.write <= self.stored_write
-        })
+        };
+        self.lease.required_write <= self.stored_write && self.window.spans().iter().all(is_settled)
     }
 
     fn write(&self, id: WriteId) -> ShareWrite {

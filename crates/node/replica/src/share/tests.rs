@@ -27,6 +27,7 @@ struct Queue {
     now_ms: u64,
     is_record_limit: bool,
     is_first: bool,
+    member_count: usize,
     /// The share coordinator's state: the start offset, and the last batch of each offset.
     stored: (Offset, BTreeMap<i64, StateBatch>),
 }
@@ -48,6 +49,7 @@ impl Queue {
             now_ms: 0,
             is_record_limit: false,
             is_first: true,
+            member_count: 1,
             stored: (Offset::ZERO, BTreeMap::new()),
         }
     }
@@ -58,10 +60,12 @@ impl Queue {
             return Vec::new();
         };
         let from = self.log.partition_point(|batch| batch.offsets.end <= fetch_offset);
+        let fair_size = self.settings.fair_size(self.member_count);
         let request = Acquisition {
             member: &member.into(),
             now_ms: self.now_ms,
-            records_max,
+            records_max: records_max.min(fair_size),
+            fair_size,
             is_record_limit: self.is_record_limit,
             is_first: self.is_first,
             fetch_offset,
@@ -84,7 +88,7 @@ impl Queue {
     }
 
     fn store(&mut self) -> Option<ShareWrite> {
-        let write = self.share.next_write()?;
+        let write = self.share.next_write(self.now_ms)?;
         self.stored.0 = write.start_offset;
         for batch in &write.batches {
             for offset in batch.first_offset..=batch.last_offset {
@@ -148,9 +152,9 @@ fn a_released_record_is_delivered_again_once_its_write_is_stored() {
     queue.fetch("a", 10);
     let mixed = acknowledgement(0, 3, &[ACCEPT, RELEASE, RELEASE, REJECT]);
     assert_eq!(queue.acknowledge_all("a", &[mixed]), ErrorCode::NONE);
-    let write = queue.share.next_write().unwrap();
+    let write = queue.share.next_write(queue.now_ms).unwrap();
     queue.acknowledge("a", 4, 4, RELEASE);
-    assert_eq!(queue.share.next_write(), None, "one write at a time");
+    assert_eq!(queue.share.next_write(queue.now_ms), None, "one write at a time");
     assert_eq!(queue.fetch("b", 10), []);
     queue.share.on_stored(0, write.id);
     assert_eq!(queue.fetch("b", 10), [(1, 2, 2)]);
@@ -174,7 +178,7 @@ fn one_bad_range_undoes_all_acknowledgements() {
     ] {
         let all = [acknowledgement(0, 4, &[ACCEPT]), acknowledgement(first, last, types)];
         assert_eq!(queue.acknowledge_all("a", &all), expected, "{first} to {last}");
-        assert_eq!(queue.share.next_write(), None);
+        assert_eq!(queue.share.next_write(queue.now_ms), None);
     }
     assert!(Acknowledgement::check_all(&[acknowledgement(0, 0, &[RENEW])], false).is_err());
 }
@@ -356,14 +360,45 @@ fn a_new_leader_continues_with_the_dead_letters_that_were_not_archived() {
 }
 
 #[test]
-fn the_window_is_divided_among_the_members_that_hold_or_await_records() {
+fn the_window_is_divided_among_the_members_in_whole_batches() {
     let mut queue = Queue::new(20);
-    let members = ["a", "b", "c", "d"].map(Arc::from);
-    assert_eq!(queue.share.fair_size(&SETTINGS, members[..1].iter()), i64::MAX);
-    assert_eq!(queue.share.fair_size(&SETTINGS, members.iter()), 25);
-    assert_eq!(queue.fetch("a", 25), [(0, 29, 1)]);
-    assert_eq!(queue.share.fair_size(&SETTINGS, members[1..].iter()), 25);
-    assert_eq!(queue.share.fair_size(&SETTINGS, members[..2].iter()), 50);
+    queue.member_count = 4;
+    assert_eq!(queue.fetch("a", 500), [(0, 19, 1)]);
+    queue.is_record_limit = true;
+    assert_eq!(queue.fetch("b", 500), [(20, 44, 1)]);
+    (queue.is_record_limit, queue.member_count) = (false, 200);
+    assert_eq!(queue.fetch("c", 500), [(45, 49, 1)]);
+}
+
+#[test]
+fn a_lease_lasts_from_the_sending_of_a_stored_write() {
+    let mut queue = Queue::new(1);
+    let required = queue.share.require_lease(0).unwrap();
+    assert!(!queue.share.is_idle());
+    let write = queue.share.next_write(10).unwrap();
+    assert_eq!((write.id, write.batches), (required, Vec::new()));
+    assert_eq!(queue.share.require_lease(LEASE_MS + 9), Some(required));
+    queue.share.on_stored(LEASE_MS + 9, required);
+    assert_eq!(queue.share.require_lease(LEASE_MS + 9), None);
+    assert_eq!(queue.store(), None);
+    assert!(queue.share.require_lease(LEASE_MS + 10) > Some(required));
+}
+
+#[test]
+fn a_withdrawn_delivery_does_not_count_and_nothing_is_acquired_while_a_write_fails() {
+    let mut queue = Queue::new(2);
+    assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
+    queue.share.require_lease(0);
+    let write = queue.share.next_write(0).unwrap();
+    queue.share.on_store_failed();
+    let mut delivery = Delivery::default();
+    delivery.ranges.push(AcquiredRange { offsets: Offset(0)..Offset(10), delivery_count: 1 });
+    queue.share.withdraw("b", &delivery);
+    assert_eq!(queue.share.counts().locked, 10);
+    queue.share.withdraw("a", &delivery);
+    assert_eq!(queue.fetch("b", 20), []);
+    queue.share.on_stored(0, write.id);
+    assert_eq!(queue.fetch("b", 20), [(0, 19, 1)]);
 }
 
 #[test]

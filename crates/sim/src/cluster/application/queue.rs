@@ -6,9 +6,10 @@
 //! ```
 //!
 //! Invariants:
-//! - `one_holder`: before the first fault, no job has two holders.
-//! - `no_return`: a job is not delivered once its acceptance or rejection is confirmed. While there
-//!   may be a former leader that has not learned of its successor, it gets [`ZOMBIE_TIME`].
+//! - `one_holder`: under one leader, no two deliveries of a job have the same count, and none
+//!   follows a delivery whose acceptance or rejection reached the broker in the same session.
+//! - `no_return`: a poll that begins after the confirmation of such an outcome does not return the
+//!   job.
 //! - `no_loss`: each job that was produced is accepted or rejected, or reaches the delivery limit.
 
 use super::testbed::{Testbed, run_testbed};
@@ -20,7 +21,7 @@ use crate::random::{between, happens};
 use client::admin::NewTopic;
 use client::share_consumer::Outcome;
 use client::{Admin, Bytes, Producer, Record, ShareConsumer, ShareRecord};
-use std::cell::{Cell, RefCell};
+use std::cell::{RefCell, RefMut};
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::fmt;
@@ -34,8 +35,6 @@ const GROUP: &str = "workers";
 const PARTITION_COUNT: usize = 3;
 const DELIVERY_LIMIT: i16 = 10;
 const SECOND: Duration = Duration::from_secs(1);
-/// Longer than a few overlapping network partitions.
-const ZOMBIE_TIME: Duration = Duration::from_secs(40);
 /// Longer than a lock, a request timeout and the backlog together.
 const CATCH_UP: Duration = Duration::from_secs(180);
 
@@ -45,27 +44,38 @@ counters! {
     confirmed "confirmed" 10_000,
     /// Deliveries of jobs that were delivered before.
     redelivered "redelivered" 1_000,
+    /// Those among them that `one_holder` could check.
+    under_one_leader "under one leader" 1_000,
     /// Outcomes that were not confirmed.
     unconfirmed "unconfirmed" 10,
 }
 
+/// A partition and a leader epoch.
+type Leadership = (i32, Option<i32>);
+
 /// The history of one job.
-#[derive(Default)]
 struct Job {
-    is_delivered: bool,
-    is_held: bool,
+    sent_at: Instant,
+    deliveries: Vec<Delivery>,
     /// Whether a worker has sent a final outcome, or got its last delivery.
     is_finished: bool,
     confirmed_at: Option<Instant>,
+}
+
+#[derive(Debug, Clone, Copy)]
+struct Delivery {
+    /// The leadership in which the job was appended.
+    appended_in: Leadership,
+    count: i16,
+    received_at: Instant,
+    /// Whether the broker has responded to its acceptance or rejection, so the lock had not ended.
+    is_final: bool,
 }
 
 struct Queue {
     parts: ClientParts,
     jobs: RefCell<BTreeMap<Bytes, Job>>,
     counters: RefCell<Counters>,
-    has_had_faults: Cell<bool>,
-    /// The time for which a confirmed job may still be delivered.
-    grace: Cell<Duration>,
 }
 
 /// Runs a seed with this number of faults. In odd seeds all faults are kills of brokers.
@@ -82,8 +92,6 @@ pub fn run_queue(seed: u64, steps: u32) -> crate::Outcome<Counters> {
             parts: testbed.cluster.parts.clone(),
             jobs: RefCell::default(),
             counters: RefCell::default(),
-            has_had_faults: Cell::new(false),
-            grace: Cell::default(),
         };
         let consumers = [1, 1, 5, 20].map(|limit| testbed.share_consumer(GROUP, TOPIC, limit));
         let [a, b, c, d] = consumers;
@@ -113,12 +121,9 @@ impl Queue {
         let random = self.parts.random("faults");
         let faults = async {
             sleep(5 * SECOND).await;
-            self.has_had_faults.set(true);
             let mut faults = Faults::new(cluster.layout, &random, &cluster.parts);
             if self.parts.seed % 2 == 1 {
                 faults = faults.only_kills();
-            } else {
-                self.grace.set(ZOMBIE_TIME);
             }
             faults.run(&mut cluster.machines, steps).await;
             recovery::wait(&cluster.parts, &mut cluster.machines).await
@@ -132,10 +137,10 @@ impl Queue {
         timeout(CATCH_UP, until_no_lag(&admin)).await.map_err(|_| "the lag does not end")?;
         // A worker may still have a job whose lock was lost.
         sleep(5 * SECOND).await;
-        self.grace.set(Duration::ZERO);
         BROKERS.into_iter().for_each(|id| testbed.kill_broker(id));
         testbed.restart_brokers().await?;
         sleep(10 * SECOND).await;
+        self.check_holders()?;
         match self.jobs.borrow().iter().find(|(_, job)| !job.is_finished) {
             Some((name, _)) => Err(self.violate("no_loss", format!("job {name:?} was skipped"))),
             None => Ok(()),
@@ -150,12 +155,12 @@ impl Queue {
                 count += 1;
                 let name = Bytes::from(count.to_string());
                 let partition = random.below(PARTITION_COUNT) as i32;
-                drop(
-                    producer
-                        .send(Record::new(TOPIC, name.clone()).with_partition(partition))
-                        .await?,
-                );
-                self.jobs.borrow_mut().entry(name).or_default();
+                let sent_at = Instant::now();
+                let record = Record::new(TOPIC, name.clone()).with_partition(partition);
+                drop(producer.send(record).await?);
+                let job =
+                    Job { sent_at, deliveries: Vec::new(), is_finished: false, confirmed_at: None };
+                self.jobs.borrow_mut().insert(name, job);
             }
             sleep(SECOND / 5).await;
         }
@@ -164,10 +169,13 @@ impl Queue {
     async fn work(&self, name: &str, mut consumer: ShareConsumer) -> Result<Infallible, BoxError> {
         let random = self.parts.random(&format!("worker {name}"));
         loop {
+            // With a record limit, no fetch is in flight between two polls.
+            let polled_at = Instant::now();
             let records = consumer.poll(Duration::MAX).await?;
-            records.iter().try_for_each(|record| self.on_delivery(name, record))?;
+            let indexes = records.iter().map(|record| self.on_delivery(name, record, polled_at));
+            let indexes: Vec<_> = indexes.collect::<Result<_, _>>()?;
             let mut confirmations = Vec::new();
-            for record in records {
+            for (record, index) in records.into_iter().zip(indexes) {
                 sleep(Duration::from_millis(between(&random, 0, 20))).await;
                 let outcome = match () {
                     () if happens(&random, 15) => Outcome::Release,
@@ -176,49 +184,88 @@ impl Queue {
                 };
                 let (id, is_final) =
                     (record.value.clone().unwrap_or_default(), outcome != Outcome::Release);
-                self.jobs.borrow_mut().entry(id.clone()).and_modify(|job| {
-                    job.is_held = false;
-                    job.is_finished |= is_final || record.delivery_count() >= DELIVERY_LIMIT;
-                });
-                confirmations.push((id, is_final, record.acknowledge(outcome)));
+                self.job(&id).is_finished |= is_final || record.delivery_count() >= DELIVERY_LIMIT;
+                confirmations.push((id, index, is_final, record.acknowledge(outcome)));
             }
-            for (id, is_final, confirmation) in confirmations {
-                if confirmation.await.is_err() {
-                    self.counters.borrow_mut().unconfirmed += 1;
+            for (id, index, is_final, confirmation) in confirmations {
+                let result = confirmation.await;
+                let (mut job, mut counters) = (self.job(&id), self.counters.borrow_mut());
+                job.deliveries[index].is_final =
+                    is_final && result.as_ref().err().is_none_or(is_refusal);
+                if result.is_err() {
+                    counters.unconfirmed += 1;
                 } else if is_final {
                     self.parts.record(TOPIC, &format!("{name}: {id:?} is confirmed"));
-                    self.counters.borrow_mut().confirmed += 1;
-                    let mut jobs = self.jobs.borrow_mut();
-                    jobs.entry(id).or_default().confirmed_at.get_or_insert_with(Instant::now);
+                    counters.confirmed += 1;
+                    job.confirmed_at.get_or_insert_with(Instant::now);
                 }
             }
         }
     }
 
-    fn on_delivery(&self, worker: &str, record: &ShareRecord) -> Result<(), BoxError> {
-        let (id, mut jobs) = (record.value.clone().unwrap_or_default(), self.jobs.borrow_mut());
+    /// Returns the index of the delivery in its job.
+    fn on_delivery(
+        &self,
+        worker: &str,
+        record: &ShareRecord,
+        polled_at: Instant,
+    ) -> Result<usize, BoxError> {
+        let id = record.value.clone().unwrap_or_default();
         let (partition, offset) = (record.partition, record.offset);
-        let delivery =
-            format!("{worker} gets job {id:?} at offset {offset} of partition {partition}");
-        self.parts.record(TOPIC, &delivery);
-        let job = jobs.entry(id).or_default();
-        if job.is_held && !self.has_had_faults.get() {
-            return Err(self.violate("one_holder", format!("{delivery}, which is held")));
+        let event = format!("{worker} gets job {id:?} at offset {offset} of partition {partition}");
+        self.parts.record(TOPIC, &event);
+        let mut job = self.job(&id);
+        if let Some(at) = job.confirmed_at.filter(|at| *at < polled_at) {
+            let age = at.elapsed();
+            return Err(self.violate("no_return", format!("{event}, confirmed {age:?} ago")));
         }
-        if let Some(age) =
-            job.confirmed_at.map(|at| at.elapsed()).filter(|it| *it >= self.grace.get())
-        {
-            return Err(self.violate("no_return", format!("{delivery}, confirmed {age:?} ago")));
+        self.counters.borrow_mut().redelivered += u64::from(!job.deliveries.is_empty());
+        job.deliveries.push(Delivery {
+            appended_in: (partition, record.leader_epoch),
+            count: record.delivery_count(),
+            received_at: Instant::now(),
+            is_final: false,
+        });
+        Ok(job.deliveries.len() - 1)
+    }
+
+    /// A leadership has lasted at least until the last job that it appended was sent. So the
+    /// earlier deliveries of its jobs have all come from one leader.
+    fn check_holders(&self) -> Result<(), BoxError> {
+        let jobs = self.jobs.borrow();
+        let mut ends: BTreeMap<Leadership, Instant> = BTreeMap::new();
+        for job in jobs.values() {
+            if let Some(delivery) = job.deliveries.first() {
+                let end = ends.entry(delivery.appended_in).or_insert(job.sent_at);
+                *end = job.sent_at.max(*end);
+            }
         }
-        self.counters.borrow_mut().redelivered += u64::from(job.is_delivered);
-        (job.is_delivered, job.is_held) = (true, true);
+        let is_early =
+            |it: &Delivery| ends.get(&it.appended_in).is_some_and(|end| it.received_at < *end);
+        for (id, job) in jobs.iter() {
+            let mut early = Vec::from_iter(job.deliveries.iter().filter(|it| is_early(it)));
+            early.sort_by_key(|it| it.count);
+            if !early.is_sorted_by(|one, next| !one.is_final && one.count < next.count) {
+                return Err(self.violate("one_holder", format!("job {id:?} had {early:?}")));
+            }
+            self.counters.borrow_mut().under_one_leader += early.len().saturating_sub(1) as u64;
+        }
         Ok(())
+    }
+
+    fn job(&self, id: &Bytes) -> RefMut<'_, Job> {
+        RefMut::map(self.jobs.borrow_mut(), |jobs| jobs.get_mut(id).expect("the job was produced"))
     }
 
     fn violate(&self, invariant: &'static str, message: String) -> BoxError {
         self.parts.checker.lock().violate(invariant, logging::SUBJECT, &message);
         message.into()
     }
+}
+
+/// The client reports a lock that it knows to be lost with the same code, but another message.
+fn is_refusal(error: &client::Error) -> bool {
+    error.to_string().contains("is not acquired by this member")
 }
 
 async fn until_no_lag(admin: &Admin) {

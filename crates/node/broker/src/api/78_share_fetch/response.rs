@@ -16,13 +16,15 @@ use crate::api::leader_hints::LeaderHints;
 use crate::api::share_groups::message_of;
 use crate::api::share_sessions::{by_topic, leader_hint};
 use crate::quotas::{Usage, throttle_time_ms};
-use crate::shares::AcknowledgeFailure;
+use crate::shares::{AcknowledgeFailure, Acquired};
 
 impl ShareFetch {
     pub(super) fn respond(
         self,
         acknowledged: Vec<(TopicIdPartition, Option<AcknowledgeFailure>)>,
     ) -> Result<Answer, Unanswerable> {
+        let acquisition_lock_timeout_ms = self.watchlist.settings.lock_duration_ms;
+        self.session.end_fetch(self.watchlist);
         let mut entries: BTreeMap<TopicIdPartition, PartitionData<'_>> = BTreeMap::new();
         for (id, failure) in acknowledged {
             let entry = entries.entry(id).or_default();
@@ -32,13 +34,13 @@ impl ShareFetch {
             }
         }
         let mut slices = Vec::new();
-        for target in self.targets {
+        for target in self.targets.into_values() {
             match (target.partition, target.records) {
                 (Err(error_code), _) => {
                     let entry = entries.entry(target.id).or_default();
                     (entry.error_code, entry.error_message) = (error_code, message_of(error_code));
                 }
-                (Ok(partition), Some((slice, delivery))) => {
+                (Ok(partition), Some(Acquired { slice, delivery, .. })) => {
                     partition.metrics().count_sent_bytes(slice.size as u64);
                     let entry = entries.entry(target.id).or_default();
                     entry.records = Records::External { token: slices.len(), size: slice.size };
@@ -76,7 +78,7 @@ impl ShareFetch {
         });
         let response = ShareFetchResponse {
             throttle_time_ms: throttle_time_ms(throttle),
-            acquisition_lock_timeout_ms: self.settings.lock_duration_ms,
+            acquisition_lock_timeout_ms,
             responses: topics.collect(),
             node_endpoints: nodes.collect(),
             ..ShareFetchResponse::default()

@@ -29,6 +29,7 @@ use tokio::runtime::Handle;
 use tokio::sync::mpsc::{self, UnboundedSender};
 use tokio::task::JoinHandle;
 
+use crate::coordinators::durations::Durations;
 use crate::environment::Environment;
 use crate::partitions::{AppliedReplicas, ElectedReplica, LocalPartition, Partitions};
 use load_times::LoadTimes;
@@ -153,8 +154,8 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         }
     }
 
-    pub(super) fn load_times(&self) -> &LoadTimes {
-        &self.load_times
+    pub(super) fn load_times(&self) -> &Durations {
+        &self.load_times.0
     }
 
     /// Starts the shard of a new leadership, in place of an earlier one.

@@ -17,6 +17,7 @@ use protocol::ErrorCode;
 use protocol::compression::Compression;
 use tokio::sync::oneshot;
 
+use super::durations::Durations;
 use super::runtime::{CoordinatorRuntime, RuntimeSettings};
 use crate::environment::Environment;
 use crate::partitions::{AppliedReplicas, Partitions};
@@ -28,7 +29,9 @@ pub(crate) struct ShareCoordinators {
     config: ShareCoordinatorConfig,
     /// With each shard, whether it was loaded at the last collection of metrics.
     runtime: CoordinatorRuntime<ShareShard, Arc<AtomicBool>>,
+    environment: Environment,
     write_count: AtomicU64,
+    write_times: Arc<Durations>,
 }
 
 impl ShareCoordinators {
@@ -51,7 +54,9 @@ impl ShareCoordinators {
                 prune_interval_ms: share.prune_interval_ms,
             },
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
+            environment: environment.clone(),
             write_count: AtomicU64::new(0),
+            write_times: Arc::default(),
         }
     }
 
@@ -90,6 +95,8 @@ impl ShareCoordinators {
         }
         let write_count = self.write_count.load(Ordering::Relaxed);
         exposition.sample(&families::SHARE_COORDINATOR_WRITES, &[], write_count);
+        let (average, longest) = (&families::SHARE_WRITE_TIME_AVG, &families::SHARE_WRITE_TIME_MAX);
+        self.write_times.collect(exposition, average, longest);
         let (average, longest) = (&families::SHARE_LOAD_TIME_AVG, &families::SHARE_LOAD_TIME_MAX);
         self.runtime.load_times().collect(exposition, average, longest);
     }
@@ -106,11 +113,20 @@ impl ShareCoordinators {
         requests: Vec<(SharePartitionKey, StateRequest)>,
     ) -> impl Future<Output = Vec<StateResult>> + Send + use<> {
         let writes = requests.iter().filter(|(_, it)| matches!(it, StateRequest::Write(_)));
-        self.write_count.fetch_add(writes.count() as u64, Ordering::Relaxed);
+        let write_count = writes.count() as u64;
+        self.write_count.fetch_add(write_count, Ordering::Relaxed);
+        let (clock, write_times) = (self.environment.clock.clone(), Arc::clone(&self.write_times));
+        let began_ms = clock.monotonic_ms();
         let ((sender, results), count) = (oneshot::channel(), requests.len());
         // Without a coordinator the sender is dropped.
         let _ = self.runtime.send(partition, Command::Execute(requests, sender));
         let refuse = move |_| vec![Err(ErrorCode::NOT_COORDINATOR); count];
-        async move { results.await.unwrap_or_else(refuse) }
+        async move {
+            let results = results.await.unwrap_or_else(refuse);
+            if write_count > 0 {
+                write_times.add(clock.monotonic_ms() - began_ms);
+            }
+            results
+        }
     }
 }

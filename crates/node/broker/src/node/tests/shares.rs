@@ -2,7 +2,7 @@
 
 mod dead_letters;
 
-use super::cluster::SECOND;
+use super::cluster::{CONTROLLER, SECOND, address};
 use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
 use crate::testing::control_plane::pass;
@@ -42,6 +42,8 @@ struct Worker {
     topic_id: Uuid,
     epoch: i32,
     max_wait_ms: i32,
+    /// The error that the partition has to have in a response.
+    error: ErrorCode,
     /// The base offsets of the batches in the last response.
     batches: Vec<i64>,
 }
@@ -96,11 +98,29 @@ async fn restart(cluster: &mut Cluster, id: i32) {
     pass(5 * SECOND).await;
 }
 
+/// Holds the traffic between a broker and the other nodes, or releases it. Clients reach it.
+fn set_cut_off(cluster: &Cluster, id: i32, is_cut_off: bool) {
+    let network = &cluster.machines.network;
+    for other in [1, 2, 3, CONTROLLER].into_iter().filter(|other| *other != id) {
+        for (from, to) in [(address(id), address(other)), (address(other), address(id))] {
+            if is_cut_off { network.hold(from, to) } else { network.release(from, to) }
+        }
+    }
+}
+
 impl Worker {
     async fn connect(cluster: &Cluster, member: &'static str) -> Self {
         let connection = cluster.machines.connect(cluster.registered().0).await;
         let topic_id = replica(&cluster.brokers[0]).unwrap().id().topic_id;
-        Self { connection, member, topic_id, epoch: 0, max_wait_ms: 500, batches: Vec::new() }
+        Self {
+            connection,
+            member,
+            topic_id,
+            epoch: 0,
+            max_wait_ms: 500,
+            error: ErrorCode::NONE,
+            batches: Vec::new(),
+        }
     }
 
     /// Returns the error code of the acknowledgements too.
@@ -130,7 +150,7 @@ impl Worker {
         assert_eq!(response.error_code, ErrorCode::NONE);
         let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
         let partition = partitions.last().unwrap_or_default();
-        assert_eq!(partition.error_code, ErrorCode::NONE);
+        assert_eq!(partition.error_code, self.error);
         let Records::Inline(bytes) = partition.records else { unreachable!() };
         self.batches =
             StoredBatches::new(bytes, 0).map(|it| it.unwrap().header().base_offset).collect();
@@ -264,6 +284,66 @@ async fn a_reset_reaches_a_session_that_has_outlived_its_membership() {
     let response = coordinator.send(0, &reset, 10 * SECOND).await.unwrap();
     assert_eq!(response.decode().unwrap().responses[0].partitions[0].error_code, ErrorCode::NONE);
     assert_eq!(worker.fetch(10).await, [(1, 1, 1)]);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_that_is_cut_off_does_not_deliver_what_its_successor_has_confirmed() {
+    let cluster = start_cluster().await;
+    let mut behind = Worker::connect(&cluster, "a").await;
+    assert_eq!(behind.fetch(1).await, []);
+    produce(&cluster, 2).await;
+    assert_eq!(behind.fetch(1).await, [(0, 0, 1)]);
+    let (former, _) = cluster.registered();
+    set_cut_off(&cluster, former, true);
+    cluster.until("another broker leads", |it| it.registered().0 != former).await;
+    pass(SECOND).await;
+    let mut ahead = Worker::connect(&cluster, "b").await;
+    assert_eq!(ahead.fetch(2).await, [(0, 1, 1)]);
+    assert_eq!(ahead.acknowledge(&[(0, 1, ACCEPT)]).await, ErrorCode::NONE);
+
+    assert!(replica(&cluster.brokers[former as usize - 1]).unwrap().is_leader());
+    behind.error = ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    let start = Instant::now();
+    assert_eq!(behind.fetch(1).await, []);
+    assert_eq!(start.elapsed().as_secs(), 5);
+    set_cut_off(&cluster, former, false);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_leader_whose_write_fails_does_not_send_what_it_has_acquired_within_its_lease() {
+    let cluster = start_cluster().await;
+    let mut worker = Worker::connect(&cluster, "a").await;
+    assert_eq!(worker.fetch(1).await, []);
+    produce(&cluster, 2).await;
+    assert_eq!(worker.fetch(1).await, [(0, 0, 1)]);
+    set_cut_off(&cluster, cluster.registered().0, true);
+    worker.error = ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    let response = worker.exchange(1, &[(0, 0, ACCEPT)]).await;
+    assert_eq!(response, (ErrorCode::COORDINATOR_NOT_AVAILABLE, vec![]));
+    (1..=3).for_each(|id| set_cut_off(&cluster, id, false));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_parked_partition_is_read_again_after_each_change_between_two_fetches() {
+    let cluster = start_cluster().await;
+    let (mut a, mut b) =
+        (Worker::connect(&cluster, "a").await, Worker::connect(&cluster, "b").await);
+    assert_eq!((a.fetch(1).await, b.fetch(1).await), (vec![], vec![]));
+    (a.max_wait_ms, b.max_wait_ms) = (0, 0);
+    produce(&cluster, 1).await;
+    assert_eq!((a.fetch(1).await, b.fetch(1).await), (vec![(0, 0, 1)], vec![]));
+    assert_eq!(a.acknowledge(&[(0, 0, RELEASE)]).await, ErrorCode::NONE);
+    assert_eq!((b.fetch(1).await, a.fetch(1).await), (vec![(0, 0, 2)], vec![]));
+
+    let (former, _) = cluster.registered();
+    let others = Vec::from_iter((1..=3).filter(|id| *id != former));
+    assert_eq!(cluster.reassign(&others).await, ErrorCode::NONE);
+    pass(SECOND).await;
+    a.error = ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    assert_eq!(a.fetch(1).await, []);
     cluster.stop().await;
 }
 
