@@ -2,6 +2,7 @@
 
     main.py KLAMM SCRATCH PURCHASES migration
     main.py KLAMM SCRATCH PURCHASES streams-group
+    main.py KLAMM SCRATCH PURCHASES streams-group-kafka
     main.py KLAMM SCRATCH PURCHASES kills COUNT [SEED]
 
 PURCHASES is the program of purchases.rs. The record cache is off, so every update is a result, and
@@ -18,6 +19,7 @@ import java_streams
 import kills
 import operator_steps
 from cluster import Cluster
+from replaced_node import ReplacedNode
 from shop import ExtendedShop, Shop
 from streams_group import BROKER, STREAMS_PROTOCOL
 from waiting import Failure
@@ -54,6 +56,19 @@ def in_streams_group(klamm, scratch, program):
         return total
 
 
+def between_servers(klamm, scratch, program):
+    """The node of a running streams group changes from Apache Kafka to Klamm and back."""
+    with ReplacedNode(klamm, scratch) as node, Shop(node, scratch, program, STREAMS_PROTOCOL) as shop:
+        shop.start_input(seed=1)
+        shop.java("java")
+        shop.rust("rust")
+        report_work(shop)
+        for server in ("klamm", "kafka"):
+            node.replace(server)
+            report_work(shop)
+        return shop.finish()
+
+
 def report_work(shop):
     counts = {name: len(owned) for name, owned in sorted(shop.await_work().items())}
     print(f"input partitions processed: {counts}", flush=True)
@@ -75,7 +90,12 @@ def kill(klamm, scratch, program, count, seed=None):
 
 def main():
     klamm, scratch, program, name, *arguments = sys.argv[1:]
-    scenario = {"migration": migrate, "streams-group": in_streams_group, "kills": kill}[name]
+    scenario = {
+        "migration": migrate,
+        "streams-group": in_streams_group,
+        "streams-group-kafka": between_servers,
+        "kills": kill,
+    }[name]
     java_streams.build()
     start = time.monotonic()
     total = scenario(klamm, Path(scratch).resolve(), program, *arguments)

@@ -46,6 +46,11 @@ pub(super) fn streams_group(root: &Path) -> Result<()> {
     check_example(root, "streams-mixed", "purchases", &["streams-group"])
 }
 
+/// A streams group whose node changes from Apache Kafka to Klamm and back.
+pub(super) fn streams_group_on_kafka(root: &Path) -> Result<()> {
+    check_example(root, "streams-mixed", "purchases", &["streams-group-kafka"])
+}
+
 /// Kills of Java instances, Rust instances and brokers, with exactly-once.
 pub(super) fn streams_kills(root: &Path) -> Result<()> {
     check_example(root, "streams-mixed", "purchases", &["kills", "100"])

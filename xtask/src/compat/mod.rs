@@ -109,6 +109,7 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "shares-kafka",
         work: |root| run_python(root, "shares", &["kafka", "klamm", "kafka"]),
     },
+    Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
     Stage { name: "example-bank", work: examples::audit_bank },
     Stage { name: "example-jobs", work: examples::run_jobs },
