@@ -257,7 +257,14 @@ const NAMES: &[(&str, &str, &[&str])] = &[
     (
         "kafka.server",
         "share-coordinator-metrics",
-        &["num-partitions", "partition-load-time-avg", "partition-load-time-max", "write-total"],
+        &[
+            "num-partitions",
+            "partition-load-time-avg",
+            "partition-load-time-max",
+            "write-latency-avg",
+            "write-latency-max",
+            "write-total",
+        ],
     ),
     (
         "kafka.server",
