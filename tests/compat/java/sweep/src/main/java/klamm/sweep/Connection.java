@@ -16,7 +16,8 @@ import org.apache.kafka.common.protocol.ObjectSerializationCache;
 
 /** A socket to a broker that carries frames; nothing is retried. */
 final class Connection implements AutoCloseable {
-    private static final int WAIT_MS_MAX = 30_000;
+    /** Kafka retries the state of an unknown share partition for 24 to 36 s before it responds. */
+    private static final int WAIT_MS_MAX = 45_000;
     static final int CORRELATION_ID = 77;
     static final String CLIENT_ID = "sweep";
 

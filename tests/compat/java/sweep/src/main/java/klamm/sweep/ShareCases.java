@@ -61,7 +61,7 @@ final class ShareCases {
         send(ApiKeys.ALTER_SHARE_GROUP_OFFSETS, "empty group", alter.with("groupId", ""));
         send(ApiKeys.ALTER_SHARE_GROUP_OFFSETS, "consumer group", alter.with("groupId", "consumers-1"));
         describeOffsets("all", null);
-        // Kafka never answers this in version 0.
+        // Only in one version, because Kafka needs half a minute for the unknown partition.
         if (version > 1) {
             describeOffsets("by name", List.of(Fields.of("topicName", TOPIC, "partitions", List.of(0, 7)),
                 Fields.of("topicName", "nowhere", "partitions", List.of(0))));
