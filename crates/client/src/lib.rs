@@ -37,6 +37,7 @@ mod reader;
 mod record;
 pub mod share_consumer;
 mod telemetry;
+pub mod topic_follower;
 pub mod topics;
 
 pub use admin::Admin;

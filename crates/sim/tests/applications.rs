@@ -1,7 +1,8 @@
 //! Whole applications, most on `klamm-streams`: some seeds, and scripted faults in virtual time.
 
 use client::admin::{ElectionType, NewTopic, OffsetSpec};
-use client::{Record, TopicPartition};
+use client::topic_follower::TopicFollower;
+use client::{Admin, Consumer, Properties, Record, TopicPartition};
 use sim::{Host, StreamsCounters, Testbed, Violation};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -159,6 +160,35 @@ fn a_restoration_does_not_end_at_the_offset_of_a_former_leader() {
         sleep(60 * SECOND).await;
         assert_eq!(output(&testbed).await?, ["1", "2", "3"]);
         second.stop().await
+    });
+}
+
+/// Connect's offsets and configurations are read in this way.
+#[test]
+fn a_followed_topic_is_not_read_to_the_end_of_a_former_leader() {
+    check(&["state"], async |testbed| {
+        send(&testbed, "state", &["a"]).await?;
+        let metadata = testbed.admin()?.cluster().refresh(&["state"]).await?;
+        let leader = metadata.leader("state", 0).unwrap();
+        let stale = testbed.client("reader");
+        stale.copy_metadata_from(testbed.admin()?.cluster());
+        testbed.set_cut_off(leader, true);
+        sleep(10 * SECOND).await;
+        send(&testbed, "state", &["b"]).await?;
+
+        let count = Arc::new(AtomicUsize::new(0));
+        let applied = Arc::clone(&count);
+        let apply = move |_| _ = applied.fetch_add(1, Ordering::Relaxed);
+        let (admin, consumer) = (Admin::new(&stale)?, Consumer::new(&stale, &Properties::new())?);
+        let follower =
+            TopicFollower::start(admin, consumer, vec![TopicPartition::new("state", 0)], apply)?;
+        follower.read_to_end().await?;
+        assert_eq!(count.load(Ordering::Relaxed), 1, "the former leader was not asked");
+        follower.confirm_leaders().await;
+        follower.read_to_end().await?;
+        assert_eq!(count.load(Ordering::Relaxed), 2);
+        testbed.set_cut_off(leader, false);
+        Ok(())
     });
 }
 

@@ -8,7 +8,6 @@ use client::exception::Exception;
 use client::{Admin, Cluster, ErrorCode, Properties};
 use connect_api::sink::TopicIds;
 use connect_api::{Error, Result, TopicPartition};
-use tokio::time::Instant;
 
 /// The backoff before a failed call to Kafka is repeated.
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
@@ -85,41 +84,5 @@ pub(crate) async fn retry<T, F: Future<Output = client::Result<T>>>(
             result => return result,
         }
         tokio::time::sleep(RETRY_BACKOFF).await;
-    }
-}
-
-/// Repeats a call until `deadline` while its topic is unknown: a broker may not have it yet.
-pub(crate) async fn retry_unknown_topic<T, F: Future<Output = client::Result<T>>>(
-    deadline: Instant,
-    mut call: impl FnMut() -> F,
-) -> client::Result<T> {
-    let unknown = Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-    loop {
-        match call().await {
-            Err(error) if error.code() == unknown && Instant::now() < deadline => {}
-            result => return result,
-        }
-        tokio::time::sleep(RETRY_BACKOFF).await;
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::future::ready;
-    use std::iter::repeat_n;
-
-    use super::*;
-
-    async fn succeeds_after(code: ErrorCode, failure_count: usize) -> bool {
-        let mut codes = repeat_n(code, failure_count);
-        let call = || ready(client::Error::check(codes.next().unwrap_or(ErrorCode::NONE), None));
-        retry_unknown_topic(Instant::now() + 10 * RETRY_BACKOFF, call).await.is_ok()
-    }
-
-    #[tokio::test(start_paused = true)]
-    async fn only_an_unknown_topic_is_retried_and_only_until_the_deadline() {
-        assert!(succeeds_after(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, 5).await);
-        assert!(!succeeds_after(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, 20).await);
-        assert!(!succeeds_after(ErrorCode::TOPIC_AUTHORIZATION_FAILED, 1).await);
     }
 }

@@ -3,30 +3,20 @@
 //! Invariant: when [`TopicLog::read_to_end`] returns, every record that was acknowledged before the
 //! call has been applied. Under `read_committed` it therefore waits for open transactions.
 
-use std::collections::BTreeMap;
-use std::future::poll_fn;
-use std::task::Poll;
 use std::time::Duration;
 
-use client::admin::{ConfigResource, NewTopic, OffsetSpec};
-use client::consumer::SeekTo;
-use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata};
-use client::{Properties, TopicPartition};
+use client::admin::{ConfigResource, NewTopic};
+use client::topic_follower::{Replayer, TopicFollower};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, Properties, TopicPartition};
 use connect_api::drops::Drops;
 use connect_api::{Bytes, Error, Result};
-use futures_util::StreamExt;
-use tokio::sync::watch;
-use tokio::task::JoinSet;
-use tokio::time::Instant;
 
-use crate::kafka::{RETRY_BACKOFF, connect, ensure_topic, kafka_error, retry_unknown_topic};
+use crate::kafka::{connect, ensure_topic, kafka_error};
 use crate::log_writer::LogWriter;
 use crate::worker_config::WorkerConfig;
 
 /// The time for a created topic to appear in the metadata.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(60);
-/// The timeout for a new topic's metadata to propagate to all brokers.
-const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The topic of a [`TopicLog`], and the properties of its clients.
 #[derive(Debug, Clone)]
@@ -45,16 +35,15 @@ pub struct TopicLogSettings {
 /// A followed topic. Dropping it ends the following.
 pub struct TopicLog {
     topic: String,
-    partitions: Vec<TopicPartition>,
-    opened: Instant,
-    admin: Admin,
+    follower: TopicFollower,
     writer: LogWriter,
-    progress: watch::Receiver<Progress>,
-    _follower: JoinSet<()>,
 }
 
-/// The positions up to which records are applied, or why the topic cannot be read now.
-type Progress = client::Result<BTreeMap<TopicPartition, OffsetAndMetadata>>;
+/// Passes the records on, and counts the offset resets, which the consumer has logged.
+struct Reader<F> {
+    apply: F,
+    drops: Drops,
+}
 
 impl TopicLogSettings {
     /// The settings for a distributed worker's `config`, `status` or `offset` storage.
@@ -96,23 +85,10 @@ impl TopicLog {
         let writer = LogWriter::new(name, producer)?;
 
         consumer.extend([("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")]);
-        let mut consumer =
-            Consumer::new(&connect(&consumer)?, &consumer).map_err(failed("open"))?;
-        consumer.assign(partitions.iter().cloned()).map_err(failed("open"))?;
-        for partition in &partitions {
-            consumer.seek(partition, SeekTo::Beginning).map_err(failed("open"))?;
-        }
-        let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
-        let follower = JoinSet::from_iter([follow(name.clone(), consumer, apply, sender, drops)]);
-        Ok(Self {
-            topic: topic.name,
-            partitions,
-            opened: Instant::now(),
-            admin,
-            writer,
-            progress,
-            _follower: follower,
-        })
+        let consumer = Consumer::new(&connect(&consumer)?, &consumer).map_err(failed("open"))?;
+        let follower = TopicFollower::start(admin, consumer, partitions, Reader { apply, drops });
+        let follower = follower.map_err(failed("open"))?;
+        Ok(Self { topic: topic.name, follower, writer })
     }
 
     pub fn topic(&self) -> &str {
@@ -120,36 +96,24 @@ impl TopicLog {
     }
 
     pub fn partition_count(&self) -> usize {
-        self.partitions.len()
+        self.follower.partitions().len()
     }
 
     /// The cluster, for further clients such as a transactional producer.
     pub fn cluster(&self) -> &Cluster {
-        self.admin.cluster()
+        self.follower.admin().cluster()
     }
 
     /// Makes sure that the next end offsets do not come from a leader that has been replaced.
-    pub(crate) async fn confirm_leaders(&self) {
-        self.cluster().confirm_leaders(&self.partitions).await;
+    pub async fn confirm_leaders(&self) {
+        self.follower.confirm_leaders().await;
     }
 
     /// Waits until the records up to the current high watermarks are applied. Cancel safe, and
     /// without a timeout of its own.
     pub async fn read_to_end(&self) -> Result<()> {
-        let failed = || kafka_error(format!("read topic '{}'", self.topic));
-        let mut progress = self.progress.clone();
-        let ends = retry_unknown_topic(self.opened + PROPAGATION_TIMEOUT, || self.end_offsets());
-        for (partition, end) in ends.await.map_err(failed())? {
-            let is_decided = |progress: &Progress| match progress {
-                Ok(positions) => positions.get(&partition).map_or(0, |it| it.offset) >= end,
-                Err(error) => !error.is_retriable(),
-            };
-            let decided = progress.wait_for(is_decided).await;
-            if let Err(error) = &*decided.map_err(|_| Error::failed("the worker is stopping"))? {
-                return Err(failed()(error.clone()));
-            }
-        }
-        Ok(())
+        let read = self.follower.read_to_end().await;
+        read.map_err(|error| kafka_error(format!("read topic '{}'", self.topic))(error))
     }
 
     /// Appends keys and values in order, and waits for their acknowledgements. If the future is
@@ -157,10 +121,15 @@ impl TopicLog {
     pub async fn write(&self, entries: Vec<(Bytes, Option<Bytes>)>) -> Result<()> {
         self.writer.write(entries).await
     }
+}
 
-    async fn end_offsets(&self) -> client::Result<Vec<(TopicPartition, i64)>> {
-        let listed = self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await;
-        listed.into_iter().map(|(key, end)| Ok((key, end?.map_or(0, |it| it.offset)))).collect()
+impl<F: FnMut(ConsumerRecord) + Send + 'static> Replayer for Reader<F> {
+    fn apply(&mut self, record: ConsumerRecord) {
+        (self.apply)(record);
+    }
+
+    fn on_resets(&mut self, count: u64) {
+        self.drops.add("offset-reset", count);
     }
 }
 
@@ -199,36 +168,5 @@ async fn verify_compaction(admin: &Admin, topic: &str, topic_key: &str) -> Resul
             )))
         }
         _ => Ok(()),
-    }
-}
-
-async fn follow(
-    topic: String,
-    mut consumer: Consumer,
-    mut apply: impl FnMut(ConsumerRecord),
-    progress: watch::Sender<Progress>,
-    drops: Drops,
-) {
-    let mut reset_count = 0;
-    loop {
-        // Transaction markers move a position without a record, so publish after every wakeup.
-        let error = poll_fn(|context| {
-            while let Poll::Ready(Some(next)) = consumer.poll_next_unpin(context) {
-                match next {
-                    Ok(record) => apply(record),
-                    Err(error) => return Poll::Ready(error),
-                }
-            }
-            // The consumer logs them.
-            let total = consumer.metrics().fetches.reset_count;
-            drops.add("offset-reset", total.saturating_sub(reset_count));
-            reset_count = total;
-            progress.send_modify(|progress| *progress = Ok(consumer.positions()));
-            Poll::Pending
-        })
-        .await;
-        tracing::warn!("read topic '{topic}': {error}");
-        progress.send_modify(|progress| *progress = Err(error));
-        tokio::time::sleep(4 * RETRY_BACKOFF).await;
     }
 }

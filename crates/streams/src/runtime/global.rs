@@ -72,6 +72,7 @@ impl GlobalTask {
             }
         }
         let (assignment, partition_count) = (consumer.assignment(), inputs.len());
+        cluster.confirm_leaders(&Vec::from_iter(inputs.keys().cloned())).await;
         let ends = loop {
             match consumer.end_offsets(&assignment).await {
                 Err(error) if error.is_retriable() => sleep(RETRY_BACKOFF).await,

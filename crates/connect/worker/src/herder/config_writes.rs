@@ -62,6 +62,7 @@ impl Herder {
             self.verify_writer(writer)?;
             producer.claim().await?;
         }
+        log.confirm_leaders().await;
         log.read_to_end().await?;
         self.verify_writer(writer)?;
         let mut records =

@@ -210,6 +210,7 @@ impl Supervisor for RunSupervisor {
         let (herder, job) = (&self.herder, &self.id.job);
         let is_owner = if herder.config().is_exactly_once() {
             let read = herder.complete("read the config topic", VERIFICATION_TIMEOUT, async |it| {
+                it.0.config_log.confirm_leaders().await;
                 Ok(it.0.config_log.read_to_end().await?)
             });
             read.await.map_err(|error| Error::failed(error.to_string()))?;

@@ -40,8 +40,16 @@ impl Log {
                 log.partition_count()
             )));
         }
+        log.confirm_leaders().await;
         log.read_to_end().await?;
         Ok(Self::Topic(Box::new(log)))
+    }
+
+    /// Makes sure that the next read does not end at the offset of a former leader.
+    pub(crate) async fn confirm_leaders(&self) {
+        if let Self::Topic(log) = self {
+            log.confirm_leaders().await;
+        }
     }
 
     /// Waits until the reader has every record that was written before the call.

@@ -99,6 +99,11 @@ impl Testbed<'_> {
         self.admin()?.incremental_alter_configs(&changes).await.into_values().collect()
     }
 
+    /// A further client, with connections and metadata of its own.
+    pub fn client(&self, name: &'static str) -> client::Cluster {
+        library::cluster(&self.cluster.parts, name, &self.cluster.parts.random(name))
+    }
+
     pub fn admin(&self) -> client::Result<Admin> {
         Admin::new(&self.client)
     }
