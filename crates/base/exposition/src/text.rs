@@ -139,8 +139,19 @@ impl Exposition {
 
     /// Adds a summary without quantiles.
     pub fn summary(&mut self, family: &'static Family, count: u64, sum: u64) {
-        self.line(family, "_sum", &[], sum.into());
-        self.line(family, "_count", &[], count.into());
+        self.labeled_summary(family, &[], count, sum);
+    }
+
+    /// As [`Self::summary`], for one of several summaries of a family.
+    pub fn labeled_summary(
+        &mut self,
+        family: &'static Family,
+        labels: &[(&str, &str)],
+        count: u64,
+        sum: u64,
+    ) {
+        self.line(family, "_sum", labels, sum.into());
+        self.line(family, "_count", labels, count.into());
     }
 
     fn line(

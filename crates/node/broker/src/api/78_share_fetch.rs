@@ -23,7 +23,7 @@ use protocol::generated::{ShareFetchRequest, ShareFetchResponse};
 use replica::share::Acknowledgement;
 use storage::directories::TopicIdPartition;
 
-use super::share_groups::{check_member, settings_of};
+use super::share_groups::{check_member, settings_of, warn_of_unused_dead_letter_topic};
 use super::share_sessions::{Acknowledgements, Resolver};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
@@ -110,6 +110,9 @@ fn session_of(
         return broker.shares.sessions.resume(group, member, request.share_session_epoch);
     }
     let guard = broker.shares.sessions.open(group, member)?;
+    if guard.is_first_of_group {
+        warn_of_unused_dead_letter_topic(broker, group);
+    }
     let session = Arc::clone(&guard.session);
     let guards = &mut ConnectionState::of(&call.context.connection).share_sessions;
     guards.retain(|guard| guard.session.is_open());

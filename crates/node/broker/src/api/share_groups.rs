@@ -57,11 +57,28 @@ pub(super) fn check_member(
 }
 
 pub(super) fn settings_of(broker: &Broker, group: &str) -> ShareGroupSettings {
-    let (published, config) = (broker.metadata.current(), broker.config.current());
-    let mut settings = config.config().groups.share.of_group(published.group_values(group));
-    settings.has_dead_letter_topic &=
-        published.image.features().level(SHARE_VERSION) >= FIRST_WITH_DEAD_LETTERS;
+    let mut settings = configured_settings(broker, group);
+    settings.has_dead_letter_topic &= supports_dead_letters(broker);
     settings
+}
+
+pub(super) fn warn_of_unused_dead_letter_topic(broker: &Broker, group: &str) {
+    if configured_settings(broker, group).has_dead_letter_topic && !supports_dead_letters(broker) {
+        warn!(
+            group,
+            "the dead-letter topic is not used: upgrade the feature share.version to \
+             {FIRST_WITH_DEAD_LETTERS}"
+        );
+    }
+}
+
+fn configured_settings(broker: &Broker, group: &str) -> ShareGroupSettings {
+    let (published, config) = (broker.metadata.current(), broker.config.current());
+    config.config().groups.share.of_group(published.group_values(group))
+}
+
+fn supports_dead_letters(broker: &Broker) -> bool {
+    broker.metadata.current().image.features().level(SHARE_VERSION) >= FIRST_WITH_DEAD_LETTERS
 }
 
 /// Has the group coordinator `begin` a change of a group's state, and carries the change out.

@@ -23,7 +23,7 @@ use crate::partitions::{LocalPartition, OffsetLookup, OffsetQuery};
 /// The backoff while a new leader does not know the end of its log yet (KIP-207).
 const OFFSET_BACKOFF: Duration = Duration::from_millis(50);
 
-/// The share partition that one replaces on this broker.
+/// The replaced share partition on this broker.
 #[derive(Clone, Copy, Default)]
 pub(super) struct Predecessor {
     pub(super) totals: ShareTotals,
@@ -69,7 +69,8 @@ impl LedShare {
     ) -> Result<(SharePartition, i32), ErrorCode> {
         let stored = self.read_valid_state().await?;
         let start_offset = match stored.start_offset {
-            ..0 => self.reset_offset(&*self.led_partition()?, offset_reset).await?,
+            // Boxed, since thousands of loads may wait at once, and this future is the largest.
+            ..0 => Box::pin(self.reset_offset(&*self.led_partition()?, offset_reset)).await?,
             offset => Offset(offset),
         };
         let now_ms = self.owner.environment.clock.monotonic_ms();

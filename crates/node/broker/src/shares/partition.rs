@@ -24,7 +24,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
 use super::dead_letters::DeadLetterTopics;
-use super::gauges::ShareCounters;
+use super::gauges::{FetchLockCounters, ShareCounters};
 use super::loading::Predecessor;
 use super::state_client::StateClient;
 use crate::environment::Environment;
@@ -50,7 +50,8 @@ pub(crate) struct LedShare {
     pub(super) partition: Weak<LocalPartition>,
     pub(super) owner: Arc<SharePartitions>,
     /// Held from choosing an offset to acquiring its records, so that fetches do not read the same.
-    pub(super) fetch_turn: tokio::sync::Mutex<()>,
+    pub(super) fetch_lock: tokio::sync::Mutex<()>,
+    pub(super) fetch_lock_counters: FetchLockCounters,
     /// Wakes the task.
     pub(super) changed: Notify,
     state: Mutex<State>,
@@ -152,7 +153,8 @@ impl SharePartitions {
             leader_epoch,
             partition: Arc::downgrade(partition),
             owner: Arc::clone(self),
-            fetch_turn: tokio::sync::Mutex::new(()),
+            fetch_lock: tokio::sync::Mutex::new(()),
+            fetch_lock_counters: FetchLockCounters::default(),
             changed: Notify::new(),
             state: Mutex::new(State {
                 life: Life::Loading,

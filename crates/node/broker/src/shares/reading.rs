@@ -15,6 +15,7 @@ use protocol::ids::Offset;
 use replica::share::{Acquisition, Delivery};
 use replica::{ClientRead, Isolation};
 
+use super::gauges::FetchCounters;
 use super::log_batches::{LogBatches, Scan};
 use super::partition::{LedShare, Life, Stored, core_settings};
 use crate::partitions::{Found, LocalPartition, ReadLimits, RecordsListener, RecordsWait};
@@ -33,6 +34,7 @@ pub(crate) struct ShareRead<'a> {
     pub(crate) is_record_limit: bool,
     pub(crate) listener: &'a Arc<RecordsListener>,
     pub(crate) place: usize,
+    pub(crate) counters: &'a FetchCounters,
 }
 
 /// The result of an attempt.
@@ -65,7 +67,21 @@ impl LedShare {
         if !self.is_led_in(partition) {
             return Ok(Polled::Replaced);
         }
-        let _turn = self.fetch_turn.lock().await;
+        let clock = &self.owner.environment.clock;
+        let began_ms = clock.monotonic_ms();
+        let _guard = self.fetch_lock.lock().await;
+        let locked_ms = clock.monotonic_ms();
+        read.counters.count_lock_wait(locked_ms - began_ms);
+        let polled = self.poll_locked(partition, read).await;
+        self.fetch_lock_counters.count_use(locked_ms, clock.monotonic_ms());
+        polled
+    }
+
+    async fn poll_locked(
+        self: &Arc<Self>,
+        partition: &Arc<LocalPartition>,
+        read: &ShareRead<'_>,
+    ) -> Result<Polled, ErrorCode> {
         let (fetch_offset, fair_size) = {
             let state = &mut *self.lock();
             state.settings = core_settings(read.settings);

@@ -15,6 +15,7 @@ use protocol::ErrorCode;
 use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 
+use super::gauges::FetchCounters;
 use super::partition::{LedShare, SharePartitions};
 use super::watchlist::Watchlist;
 use crate::partitions::LocalPartition;
@@ -39,6 +40,7 @@ type SessionKey = (GroupId, Arc<str>);
 pub(crate) struct Session {
     group: GroupId,
     pub(crate) member: Arc<str>,
+    pub(crate) counters: Arc<FetchCounters>,
     partitions: Arc<SharePartitions>,
     state: Mutex<State>,
 }
@@ -51,6 +53,8 @@ struct State {
     /// The end of the last fetch, on the monotonic clock.
     fetched_ms: Option<u64>,
     fetched: BTreeSet<TopicIdPartition>,
+    /// Counts the changes of `fetched`.
+    revision: u64,
     /// None during a fetch.
     watchlist: Option<Watchlist>,
     /// The share partitions that it fetches, or still has locks in.
@@ -61,6 +65,8 @@ struct State {
 pub(crate) struct SessionGuard {
     sessions: Arc<Sessions>,
     pub(crate) session: Arc<Session>,
+    /// Whether the group had no session on this broker before.
+    pub(crate) is_first_of_group: bool,
 }
 
 impl Sessions {
@@ -72,6 +78,11 @@ impl Sessions {
     pub(super) fn counts(&self) -> (usize, usize) {
         let table = lock(&self.table);
         (table.len(), table.values().map(|session| lock(&session.state).fetched.len()).sum())
+    }
+
+    /// The counters of each group that has a session.
+    pub(super) fn fetch_counters(&self) -> BTreeMap<GroupId, Arc<FetchCounters>> {
+        lock(&self.table).values().map(|it| (it.group.clone(), Arc::clone(&it.counters))).collect()
     }
 
     /// # Errors
@@ -88,14 +99,18 @@ impl Sessions {
             None if table.len() < self.count_max => BTreeMap::new(),
             None => return Err(ErrorCode::SHARE_SESSION_LIMIT_REACHED),
         };
+        let first = table.range((key.0.clone(), Arc::from(""))..).next();
+        let sibling = first.map(|(_, session)| session).filter(|it| it.group == key.0);
+        let is_first_of_group = sibling.is_none();
         let session = Arc::new(Session {
+            counters: sibling.map_or_else(Arc::default, |it| Arc::clone(&it.counters)),
             group: key.0.clone(),
             member: Arc::clone(&key.1),
             partitions: Arc::clone(&self.partitions),
             state: Mutex::new(State { next_epoch: Some(1), held, ..State::default() }),
         });
         table.insert(key, Arc::clone(&session));
-        Ok(SessionGuard { sessions: Arc::clone(self), session })
+        Ok(SessionGuard { sessions: Arc::clone(self), session, is_first_of_group })
     }
 
     /// Returns the session of a request with this epoch, and expects the next epoch from then on.
@@ -140,23 +155,21 @@ impl Session {
         forgotten: impl Iterator<Item = TopicIdPartition>,
         settings: &ShareGroupSettings,
     ) -> Watchlist {
-        let State { fetch_count, fetched_ms, fetched, watchlist, held, .. } =
+        let State { fetch_count, fetched_ms, fetched, revision, watchlist, held, .. } =
             &mut *lock(&self.state);
-        fetched.extend(added);
-        for id in forgotten {
-            fetched.remove(&id);
-        }
-        if held.keys().ne(fetched.iter()) {
+        let mut has_changed = false;
+        added.for_each(|id| has_changed |= fetched.insert(id));
+        forgotten.for_each(|id| has_changed |= fetched.remove(&id));
+        if has_changed || held.len() != fetched.len() {
             held.retain(|id, share| fetched.contains(id) || share.has_locks_of(&self.member));
         }
+        *revision += u64::from(has_changed);
         let is_back = fetched_ms.is_none_or(|ms| self.now_ms() > ms + ABSENCE_MS);
-        let is_current = |it: &Watchlist| {
-            !is_back && it.settings == *settings && it.ids.iter().eq(fetched.iter())
-        };
-        let mut watchlist = watchlist
-            .take()
-            .filter(is_current)
-            .unwrap_or_else(|| Watchlist::new(fetched.iter().copied().collect(), settings));
+        let is_current =
+            |it: &Watchlist| !is_back && it.settings == *settings && it.revision == *revision;
+        let mut watchlist = watchlist.take().filter(is_current).unwrap_or_else(|| {
+            Watchlist::new(fetched.iter().copied().collect(), *revision, settings)
+        });
         (watchlist.turn, watchlist.is_back) = (*fetch_count, is_back);
         *fetch_count += 1;
         watchlist

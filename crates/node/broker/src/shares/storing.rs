@@ -133,8 +133,7 @@ impl LedShare {
                 warn!(group, %partition, ?error, "{action} share state: retrying");
                 let is_timeout = error == ErrorCode::COORDINATOR_NOT_AVAILABLE;
                 let reported = if is_timeout { error } else { ErrorCode::UNKNOWN_SERVER_ERROR };
-                self.lock().on_write_late();
-                self.lock().fail_unstored(reported);
+                self.lock().on_write_failed(reported);
                 if !is_timeout {
                     self.owner.environment.timers.sleep(BACKOFF).await;
                 }
@@ -163,7 +162,12 @@ impl State {
     /// Stops deliveries until the pending write is stored.
     pub(super) fn on_write_late(&mut self) {
         if let Life::Active { core, .. } = &mut self.life {
-            core.on_store_failed();
+            core.on_write_late();
         }
+    }
+
+    fn on_write_failed(&mut self, error: ErrorCode) {
+        self.on_write_late();
+        self.fail_unstored(error);
     }
 }

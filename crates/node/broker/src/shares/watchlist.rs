@@ -15,6 +15,8 @@ use crate::partitions::{RecordsListener, RecordsWait};
 pub(crate) struct Watchlist {
     /// Sorted.
     pub(crate) ids: Vec<TopicIdPartition>,
+    /// The revision of the session that has these partitions.
+    pub(super) revision: u64,
     pub(crate) listener: Arc<RecordsListener>,
     pub(crate) settings: ShareGroupSettings,
     /// The number of the session's fetch. It rotates the partitions, so that none starves.
@@ -25,9 +27,21 @@ pub(crate) struct Watchlist {
 }
 
 impl Watchlist {
-    pub(super) fn new(ids: Vec<TopicIdPartition>, settings: &ShareGroupSettings) -> Self {
+    pub(super) fn new(
+        ids: Vec<TopicIdPartition>,
+        revision: u64,
+        settings: &ShareGroupSettings,
+    ) -> Self {
         let parked = ids.iter().map(|_| None).collect();
-        Self { ids, listener: Arc::default(), settings: *settings, turn: 0, is_back: false, parked }
+        Self {
+            ids,
+            revision,
+            listener: Arc::default(),
+            settings: *settings,
+            turn: 0,
+            is_back: false,
+            parked,
+        }
     }
 
     pub(crate) fn park(&mut self, place: usize, wait: RecordsWait) {

@@ -295,6 +295,24 @@ families! {
         "Records whose locks have expired.";
     SHARE_IN_FLIGHT_BATCHES, Gauge, "kafka_server_sharepartitionmetrics_inflightbatchcount",
         "Ranges of offsets with the same state in the window.";
+    SHARE_DELIVERY_SIZE, Summary,
+        "kafka_server_sharepartitionmetrics_inflightbatchmessagecount",
+        "Records in a delivery.";
+    SHARE_FETCH_LOCK_TIME, Summary,
+        "kafka_server_sharepartitionmetrics_fetchlocktimems",
+        "Time for which a fetch holds a share partition's lock, in milliseconds.";
+    SHARE_FETCH_LOCK_RATIO, Summary,
+        "kafka_server_sharepartitionmetrics_fetchlockratio",
+        "Time for which a fetch holds the lock, in percent of the time since its last release.";
+    SHARE_FETCH_LOCK_WAIT, Summary,
+        "kafka_server_sharegroupmetrics_topicpartitionsacquiretimems",
+        "Time for which a fetch waits for a share partition's lock, in milliseconds.";
+    SHARE_READABLE_PARTITIONS, Summary,
+        "kafka_server_sharegroupmetrics_requesttopicpartitionsfetchratio",
+        "Percentage of a fetch's partitions that are loaded and have room in their window.";
+    SHARE_LAST_PRUNED_OFFSET, Gauge,
+        "kafka_server_share_coordinator_metrics_last_pruned_offset",
+        "Offset below which a partition of __share_group_state has been deleted.";
     SHARE_REDELIVERIES, Counter, "klamm_share_redeliveries_total",
         "Deliveries of records after their first.";
     SHARE_SESSION_EVICTIONS, Counter, "kafka_server_sharesessioncache_sharesessionevictions_total",

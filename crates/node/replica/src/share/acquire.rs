@@ -119,6 +119,8 @@ impl SharePartition {
                 }
             }
         }
+        self.totals.deliveries += u64::from(delivery.size > 0);
+        self.totals.delivered_records += delivery.size.unsigned_abs();
         delivery
     }
 

@@ -21,20 +21,20 @@ pub(super) struct Lease {
     pending_end_ms: u64,
     /// The last write that has to be sent even without changes.
     pub(super) required_write: WriteId,
-    /// Whether the pending write has failed or is late. No record is acquired until it is stored.
-    pub(super) has_failed: bool,
+    /// Whether the pending write is late or has failed. No record is acquired until it is stored.
+    pub(super) is_write_late: bool,
 }
 
 impl Lease {
     pub(super) const NONE: Self =
-        Self { end_ms: 0, pending_end_ms: 0, required_write: WriteId(0), has_failed: false };
+        Self { end_ms: 0, pending_end_ms: 0, required_write: WriteId(0), is_write_late: false };
 
     pub(super) const fn on_sent(&mut self, now_ms: u64) {
         self.pending_end_ms = now_ms.saturating_add(LEASE_MS);
     }
 
     pub(super) const fn on_stored(&mut self) {
-        (self.end_ms, self.has_failed) = (self.pending_end_ms, false);
+        (self.end_ms, self.is_write_late) = (self.pending_end_ms, false);
     }
 }
 
@@ -51,15 +51,15 @@ impl SharePartition {
         }
     }
 
-    /// The pending write has failed or is late. Does nothing if it has been stored meanwhile.
-    pub const fn on_store_failed(&mut self) {
-        self.lease.has_failed = self.stored_write.0 + 1 != self.open_write.0;
+    /// The pending write is late or has failed. Does nothing if it has been stored meanwhile.
+    pub const fn on_write_late(&mut self) {
+        self.lease.is_write_late = self.stored_write.0 + 1 != self.open_write.0;
     }
 
     /// Whether acquired records may still be sent.
     #[must_use]
     pub const fn can_deliver(&self) -> bool {
-        !self.lease.has_failed
+        !self.lease.is_write_late
     }
 
     /// Undoes a delivery that was not sent, so that it does not count towards the delivery limit.

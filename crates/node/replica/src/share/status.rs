@@ -16,6 +16,9 @@ pub struct ShareTotals {
     pub expired_locks: u64,
     pub redeliveries: u64,
     pub dead_letters: u64,
+    /// The deliveries, and the records in them.
+    pub deliveries: u64,
+    pub delivered_records: u64,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

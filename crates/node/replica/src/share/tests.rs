@@ -390,7 +390,7 @@ fn a_withdrawn_delivery_does_not_count_and_nothing_is_acquired_while_a_write_fai
     assert_eq!(queue.fetch("a", 10), [(0, 9, 1)]);
     queue.share.require_lease(0);
     let write = queue.share.next_write(0).unwrap();
-    queue.share.on_store_failed();
+    queue.share.on_write_late();
     let mut delivery = Delivery::default();
     delivery.ranges.push(AcquiredRange { offsets: Offset(0)..Offset(10), delivery_count: 1 });
     queue.share.withdraw("b", &delivery);

@@ -198,12 +198,21 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "DeadLetterQueueTotalProduceRequestsPerSec",
             "PartitionLoadTimeMs",
             "RecordAcknowledgementsPerSec",
+            "RequestTopicPartitionsFetchRatio",
+            "TopicPartitionsAcquireTimeMs",
         ],
     ),
     (
         "kafka.server",
         "SharePartitionMetrics",
-        &["AcquisitionLockTimeoutPerSec", "InFlightBatchCount", "InFlightMessageCount"],
+        &[
+            "AcquisitionLockTimeoutPerSec",
+            "FetchLockRatio",
+            "FetchLockTimeMs",
+            "InFlightBatchCount",
+            "InFlightBatchMessageCount",
+            "InFlightMessageCount",
+        ],
     ),
     (
         "kafka.server",
@@ -258,6 +267,7 @@ const NAMES: &[(&str, &str, &[&str])] = &[
         "kafka.server",
         "share-coordinator-metrics",
         &[
+            "last-pruned-offset",
             "num-partitions",
             "partition-load-time-avg",
             "partition-load-time-max",

@@ -45,6 +45,7 @@ pub(super) struct Target {
     pub(super) records: Option<Acquired>,
     share: Option<Arc<LedShare>>,
     wait: Option<RecordsWait>,
+    is_waiting_for_state: bool,
 }
 
 impl ShareFetch {
@@ -72,7 +73,7 @@ impl ShareFetch {
         }
         let clock = self.broker.environment.clock.clone();
         let deadline_ms = clock.monotonic_ms().saturating_add(wait.as_millis() as u64);
-        let mut places = self.watchlist.due();
+        let mut places = self.watchlist.in_turn(self.targets.keys().copied().collect());
         while self.session.is_open() {
             let left = Duration::from_millis(deadline_ms.saturating_sub(clock.monotonic_ms()));
             let mut bytes_min = self.limits.bytes_min.div_ceil(self.watchlist.ids.len());
@@ -85,7 +86,10 @@ impl ShareFetch {
             places = tokio::select! {
                 biased;
                 moved = self.watchlist.listener.moved() => self.watchlist.in_turn(moved),
-                () = self.broker.environment.timers.sleep(left) => Vec::new(),
+                () = self.broker.environment.timers.sleep(left) => {
+                    places.clear();
+                    continue;
+                }
             };
             self.watchlist.unpark(places.iter().copied());
             let mut resolver = Resolver::new(&self.broker, &self.context);
@@ -121,6 +125,7 @@ impl ShareFetch {
                 is_record_limit,
                 listener: &self.watchlist.listener,
                 place,
+                counters: &self.session.counters,
             };
             let target = self.targets.get_mut(&place).expect("a due partition has a target");
             let polled = target.poll(&self.session, &read, self.watchlist.is_back).await;
@@ -157,6 +162,11 @@ impl Target {
         )
     }
 
+    /// Whether it has failed, or its attempt could not read the log.
+    pub(super) const fn is_blocked(&self) -> bool {
+        self.partition.is_err() || self.is_waiting_for_state
+    }
+
     /// Returns the wait of a partition that can be parked.
     async fn poll(
         &mut self,
@@ -172,7 +182,9 @@ impl Target {
         };
         let mut parked = None;
         loop {
-            match share.poll(partition, read).await? {
+            let polled = share.poll(partition, read).await?;
+            self.is_waiting_for_state = matches!(polled, Polled::Waiting(None));
+            match polled {
                 Polled::Records(acquired) => self.records = Some(acquired),
                 Polled::Waiting(wait) => self.wait = wait,
                 Polled::AtEnd(wait) => parked = Some(wait),
@@ -202,7 +214,14 @@ fn add_targets(
     for &place in places {
         targets.entry(place).or_insert_with(|| {
             let (id, partition) = (ids[place], resolver.find(ids[place]));
-            Target { id, partition, records: None, share: None, wait: None }
+            Target {
+                id,
+                partition,
+                records: None,
+                share: None,
+                wait: None,
+                is_waiting_for_state: false,
+            }
         });
     }
 }

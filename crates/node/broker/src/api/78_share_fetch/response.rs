@@ -24,6 +24,8 @@ impl ShareFetch {
         acknowledged: Vec<(TopicIdPartition, Option<AcknowledgeFailure>)>,
     ) -> Result<Answer, Unanswerable> {
         let acquisition_lock_timeout_ms = self.watchlist.settings.lock_duration_ms;
+        let blocked_count = self.targets.values().filter(|it| it.is_blocked()).count();
+        self.session.counters.count_fetch(self.watchlist.ids.len(), blocked_count);
         self.session.end_fetch(self.watchlist);
         let mut entries: BTreeMap<TopicIdPartition, PartitionData<'_>> = BTreeMap::new();
         for (id, failure) in acknowledged {

@@ -154,6 +154,10 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         }
     }
 
+    pub(super) fn led_replicas(&self) -> Vec<Arc<LocalPartition>> {
+        lock(&self.table).led.values().map(|led| Arc::clone(&led.partition)).collect()
+    }
+
     pub(super) fn load_times(&self) -> &Durations {
         &self.load_times.0
     }

@@ -13,6 +13,7 @@ use coordinator::share_state::{
     ShareCoordinatorConfig, SharePartitionKey, StateRequest, StateResult,
 };
 use metadata::image::{MetadataDelta, MetadataImage};
+use metadata::topic_names::SHARE_GROUP_STATE;
 use protocol::ErrorCode;
 use protocol::compression::Compression;
 use tokio::sync::oneshot;
@@ -92,6 +93,12 @@ impl ShareCoordinators {
         });
         for (state, count) in [("loading", loading), ("active", active)] {
             exposition.sample(&families::SHARE_COORDINATOR_PARTITIONS, &[("state", state)], count);
+        }
+        for partition in self.runtime.led_replicas() {
+            let index = partition.id().partition.to_string();
+            let labels = [("topic", SHARE_GROUP_STATE), ("partition", &index)];
+            let offset = partition.log().log_start_offset().0;
+            exposition.sample(&families::SHARE_LAST_PRUNED_OFFSET, &labels, offset);
         }
         let write_count = self.write_count.load(Ordering::Relaxed);
         exposition.sample(&families::SHARE_COORDINATOR_WRITES, &[], write_count);

@@ -196,6 +196,9 @@ async fn records_return_when_they_are_released_their_lock_expires_or_their_conne
         "sharesessionscount 1",
         "recordacknowledgements_total{acktype=\"Accept\"} 5",
         "inflightmessagecount{group=\"g\",topic=\"t\",partition=\"0\"} 1",
+        "inflightbatchmessagecount_count{group=\"g\",topic=\"t\",partition=\"0\"} 5",
+        "fetchlocktimems_sum{group=\"g\",topic=\"t\",partition=\"0\"} 0",
+        "topicpartitionsacquiretimems_sum{group=\"g\"} 0",
         "acquisitionlocktimeout_total{group=\"g\",topic=\"t\",partition=\"0\"} 1",
     ] {
         assert!(metrics.contains(&format!("_{line}\n")), "{line}");
@@ -245,6 +248,9 @@ async fn deleted_records_are_skipped_and_the_state_topic_is_pruned() {
         assert_eq!(state.log().log_start_offset().next(), state.log().log_end_offset());
     }
     let coordinator = leader_of(&cluster, SHARE_GROUP_STATE).unwrap();
+    let metrics = cluster.brokers[coordinator as usize - 1].telemetry.exposition().await;
+    let pruned = metrics.lines().find(|line| line.contains("_last_pruned_offset{")).unwrap();
+    assert!(!pruned.ends_with(" 0"), "{pruned}");
     restart(&mut cluster, coordinator).await;
     assert_eq!(Worker::connect(&cluster, "a").await.fetch(10).await, [(3, 3, 1)]);
     cluster.stop().await;
