@@ -14,8 +14,9 @@ use serde_json::json;
 
 /// A request that names this key gets one entry per finding, with a JSON object as its value.
 pub(crate) const KEY: &str = "klamm.findings";
-/// The one check that is about an application.
+// The checks that are about an application.
 pub(crate) const QUEUE_BLOCKED: &str = "queue-blocked";
+pub(crate) const DEAD_LETTERS_DROPPED: &str = "dead-letters-dropped";
 /// The most findings that are reported per check; the others are counted.
 const REPORTED_COUNT_MAX: usize = 20;
 // These two limits keep a value within the 32,767 bytes of a string.
@@ -58,7 +59,8 @@ impl Findings {
 
     /// The number of problems of the node itself.
     pub(crate) fn count(&self) -> usize {
-        lock(&self.0).values().filter(|finding| finding.check != QUEUE_BLOCKED).count()
+        let is_own = |it: &&Finding| ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED].contains(&it.check);
+        lock(&self.0).values().filter(is_own).count()
     }
 
     /// The findings, oldest first.

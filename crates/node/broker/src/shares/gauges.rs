@@ -32,6 +32,8 @@ pub(super) struct DeadLetterCounts {
     pub(super) dropped: u64,
     pub(super) requests: u64,
     pub(super) failed_requests: u64,
+    /// Whether a health finding reports dropped letters.
+    pub(super) is_reported: bool,
 }
 
 /// The count and the sum of some measurements.

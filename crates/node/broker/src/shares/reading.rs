@@ -22,6 +22,9 @@ use crate::partitions::{Found, LocalPartition, ReadLimits, RecordsListener, Reco
 
 /// The longest wait for a lease. The locks of all records in the response run meanwhile.
 const LEASE_TIMEOUT_MS: u64 = 5_000;
+/// The wait for a coordinator that is known to be late. Otherwise each of its share partitions
+/// would delay a fetch in turn.
+const LATE_LEASE_TIMEOUT_MS: u64 = 10;
 
 /// The request of a fetch to one partition.
 pub(crate) struct ShareRead<'a> {
@@ -109,15 +112,22 @@ impl LedShare {
         let mut has_lease = true;
         if let Some((stored, deadline_ms)) = acquired.lease.take() {
             let environment = &self.owner.environment;
-            let left_ms = deadline_ms.saturating_sub(environment.clock.monotonic_ms());
+            let mut left_ms = deadline_ms.saturating_sub(environment.clock.monotonic_ms());
+            let is_late = self.owner.client.is_late(&self.key);
+            if is_late {
+                left_ms = left_ms.min(LATE_LEASE_TIMEOUT_MS);
+            }
             has_lease = tokio::select! {
-                biased;
-                result = stored => result == Ok(Ok(())),
-                () = environment.timers.sleep(Duration::from_millis(left_ms)) => {
-                    self.lock().on_write_late();
-                    false
-                }
-            };
+                            biased;
+                            result = stored => result == Ok(Ok(())),
+                            () = environment.timers.sleep(Duration::from_millis(left_ms)) => {
+                                self.lock().on_write_late();
+                                if !is_late {
+             self.owner.client.on_late(&self.key);
+            }
+                                false
+                            }
+                        };
         }
         let mut state = self.lock();
         if has_lease && matches!(&state.life, Life::Active { core, .. } if core.can_deliver()) {

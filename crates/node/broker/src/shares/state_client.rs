@@ -3,22 +3,24 @@
 //! Invariants:
 //! - A request is retried until it has a final result or times out. It moves to a new coordinator
 //!   as soon as the metadata show one.
-//! - There is one request to each remote coordinator at a time; what comes meanwhile shares the
-//!   next. Each has its own connection, so one that waits for its replicas delays no other.
+//! - The requests to a remote coordinator are sent in rounds; what comes meanwhile shares the next.
+//!   Each coordinator has its own connections, so one that waits for its replicas delays no other.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use coordinator::GroupId;
 use coordinator::share_state::{SharePartitionKey, StateRequest, StateResult};
 use metadata::image::NO_LEADER;
 use metadata::topic_names::SHARE_GROUP_STATE;
 use protocol::ids::BrokerId;
 use protocol::sync::lock;
-use protocol::{Backoff, ErrorCode};
+use protocol::{Backoff, ErrorCode, Uuid};
 use tokio::select;
 use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use tokio::sync::oneshot;
+use tokio::task::JoinSet;
 
 use super::state_messages::{self, Kind, Requests};
 use crate::broker_peers::BrokerPeers;
@@ -29,6 +31,10 @@ use crate::metadata_cache::{MetadataCache, Published};
 /// Half of a client's default request timeout.
 const TIMEOUT: Duration = Duration::from_secs(15);
 const BACKOFF: Backoff = Backoff::from_millis(10, 500);
+/// A message has one group, and a broker handles the messages of a connection one at a time. So a
+/// round with many groups uses a further connection for each few of them.
+const GROUPS_PER_CONNECTION: usize = 2;
+const CONNECTION_COUNT_MAX: usize = 16;
 
 pub(crate) struct StateClient {
     local: BrokerId,
@@ -39,6 +45,8 @@ pub(crate) struct StateClient {
     peers: BrokerPeers,
     /// For each partition of `__share_group_state`, its last remote leader and the queue for it.
     queues: Mutex<BTreeMap<i32, (BrokerId, UnboundedSender<Queued>)>>,
+    /// The brokers that have not returned a result since a delivery timed out waiting for them.
+    late_brokers: Mutex<BTreeSet<BrokerId>>,
 }
 
 /// A partition of `__share_group_state` and its leader.
@@ -50,6 +58,8 @@ struct Route {
 
 /// A request for another broker. Dropping it makes its sender retry.
 type Queued = (SharePartitionKey, StateRequest, oneshot::Sender<StateResult>);
+/// The requests of one group by their kind, and then by their topic id and partition.
+type Messages = BTreeMap<Kind, BTreeMap<(Uuid, i32), (StateRequest, oneshot::Sender<StateResult>)>>;
 
 impl StateClient {
     pub(super) fn new(
@@ -66,6 +76,7 @@ impl StateClient {
             coordinators: Arc::clone(coordinators),
             peers,
             queues: Mutex::default(),
+            late_brokers: Mutex::default(),
         })
     }
 
@@ -114,6 +125,21 @@ impl StateClient {
         }
     }
 
+    /// Whether the broker that coordinates this share partition is late.
+    pub(crate) fn is_late(&self, key: &SharePartitionKey) -> bool {
+        let late = lock(&self.late_brokers);
+        !late.is_empty() && self.coordinator_of(key).is_some_and(|broker| late.contains(&broker))
+    }
+
+    pub(super) fn on_late(&self, key: &SharePartitionKey) {
+        let coordinator = self.coordinator_of(key);
+        lock(&self.late_brokers).extend(coordinator);
+    }
+
+    fn coordinator_of(&self, key: &SharePartitionKey) -> Option<BrokerId> {
+        route_of(&self.metadata.current(), &key.coordinator_key()).map(|route| route.leader)
+    }
+
     /// Returns none, after a backoff, if the request has to be retried.
     async fn attempt(
         &self,
@@ -131,8 +157,9 @@ impl StateClient {
             None => None,
         };
         let result = result.filter(|result| !result.as_ref().is_err_and(|it| is_transient(*it)));
-        if result.is_none() {
-            self.environment.timers.sleep(BACKOFF.delay(failure_count)).await;
+        match route.filter(|_| result.is_some()) {
+            Some(route) => _ = lock(&self.late_brokers).remove(&route.leader),
+            None => self.environment.timers.sleep(BACKOFF.delay(failure_count)).await,
         }
         result
     }
@@ -158,15 +185,37 @@ impl StateClient {
 
 /// Sends the queued requests to a broker, in one message for each group and kind of request.
 async fn serve_queue(peers: BrokerPeers, broker: BrokerId, mut queue: UnboundedReceiver<Queued>) {
-    let mut queued = Vec::new();
+    let (mut queued, mut connections) = (Vec::new(), vec![Arc::new(peers)]);
     while queue.recv_many(&mut queued, usize::MAX).await > 0 {
-        let mut messages: BTreeMap<_, BTreeMap<_, _>> = BTreeMap::new();
+        let mut groups: BTreeMap<GroupId, Messages> = BTreeMap::new();
         for (key, request, sender) in queued.drain(..) {
-            let message = messages.entry((key.group, Kind::of(&request))).or_default();
+            let message =
+                groups.entry(key.group).or_default().entry(Kind::of(&request)).or_default();
             // A response names each partition once, so an earlier request for it is dropped.
             message.insert((key.topic_id, key.partition), (request, sender));
         }
-        for ((group, kind), mut message) in messages {
+        let count = groups.len().div_ceil(GROUPS_PER_CONNECTION).min(CONNECTION_COUNT_MAX);
+        while connections.len() < count {
+            connections.push(Arc::new(connections[0].sibling()));
+        }
+        let (part_size, mut groups) = (groups.len().div_ceil(count), groups.into_iter());
+        let mut others = JoinSet::new();
+        for peers in &connections[1..count] {
+            let part = Vec::from_iter(groups.by_ref().take(part_size));
+            others.spawn(send_messages(Arc::clone(peers), broker, part));
+        }
+        send_messages(Arc::clone(&connections[0]), broker, groups.collect()).await;
+        while others.join_next().await.is_some() {}
+    }
+}
+
+async fn send_messages(
+    peers: Arc<BrokerPeers>,
+    broker: BrokerId,
+    groups: Vec<(GroupId, Messages)>,
+) {
+    for (group, messages) in groups {
+        for (kind, mut message) in messages {
             // A request that was given up must not overtake its retry.
             message.retain(|_, (_, sender)| !sender.is_closed());
             if message.is_empty() {

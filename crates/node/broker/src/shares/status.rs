@@ -1,5 +1,8 @@
-//! The state of windows for operators: the health finding of a blocked one, and the figures that
-//! the console shows.
+//! The state of share partitions for operators: health findings, and the figures that the console
+//! shows.
+
+use std::sync::Arc;
+use std::time::Duration;
 
 use coordinator::GroupId;
 use protocol::generated::describe_share_group_offsets_response::Window;
@@ -8,7 +11,10 @@ use tracing::warn;
 
 use super::Shares;
 use super::partition::{LedShare, Life, State};
-use crate::findings::{Finding, QUEUE_BLOCKED};
+use crate::findings::{DEAD_LETTERS_DROPPED, Finding, QUEUE_BLOCKED};
+
+/// The time for which dropped dead letters are reported.
+const DROP_REPORT_TIME: Duration = Duration::from_secs(600);
 
 impl Shares {
     /// The windows of a group that this broker has in memory.
@@ -36,6 +42,36 @@ impl LedShare {
             let finding = self.finding_of(&blocker);
             warn!("{}", finding.message);
             (blocker, self.owner.environment.findings.raise(finding))
+        });
+    }
+
+    /// Raises a finding for some time, unless the group has one.
+    pub(super) fn report_dropped_letters(&self, reason: &str) {
+        let (owner, group, mut was_reported) =
+            (Arc::clone(&self.owner), self.key.group.clone(), false);
+        owner.counters.count_dead_letters(&group, |it| {
+            was_reported = std::mem::replace(&mut it.is_reported, true)
+        });
+        if was_reported {
+            return;
+        }
+        let raised = owner.environment.findings.raise(Finding {
+            check: DEAD_LETTERS_DROPPED,
+            is_critical: false,
+            message: format!(
+                "Share group {:?} has archived records without dead letters: {reason}.",
+                group.as_str()
+            ),
+            next_step: "Correct the dead-letter topic. The leader's log has the offsets.".into(),
+            partitions: vec![(self.name.topic.to_string(), self.key.partition)],
+        });
+        let (expiry, owner) = (owner.environment.timers.clone(), Arc::downgrade(&owner));
+        tokio::spawn(async move {
+            expiry.sleep(DROP_REPORT_TIME).await;
+            drop(raised);
+            owner
+                .upgrade()
+                .inspect(|it| it.counters.count_dead_letters(&group, |it| it.is_reported = false));
         });
     }
 

@@ -6,8 +6,10 @@ use super::cluster::{CONTROLLER, SECOND, address};
 use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
 use crate::testing::control_plane::pass;
+use coordinator::share_state::{SharePartitionKey, StateRequest};
 use metadata::image::ConfigResource;
 use metadata::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE};
+use net::transport::memory::MemoryFaults;
 use protocol::Uuid;
 use protocol::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
@@ -106,6 +108,11 @@ fn set_cut_off(cluster: &Cluster, id: i32, is_cut_off: bool) {
             if is_cut_off { network.hold(from, to) } else { network.release(from, to) }
         }
     }
+}
+
+fn key_of(cluster: &Cluster, group: &str) -> SharePartitionKey {
+    let topic_id = replica(&cluster.brokers[0]).unwrap().id().topic_id;
+    SharePartitionKey { group: group.into(), topic_id, partition: 0 }
 }
 
 impl Worker {
@@ -313,6 +320,8 @@ async fn a_leader_that_is_cut_off_does_not_deliver_what_its_successor_has_confir
     let start = Instant::now();
     assert_eq!(behind.fetch(1).await, []);
     assert_eq!(start.elapsed().as_secs(), 5);
+    let state = &broker(&cluster.brokers[former as usize - 1]).shares.state;
+    assert!(state.is_late(&key_of(&cluster, "other")), "other share partitions would wait as long");
     set_cut_off(&cluster, former, false);
     cluster.stop().await;
 }
@@ -329,6 +338,25 @@ async fn a_leader_whose_write_fails_does_not_send_what_it_has_acquired_within_it
     let response = worker.exchange(1, &[(0, 0, ACCEPT)]).await;
     assert_eq!(response, (ErrorCode::COORDINATOR_NOT_AVAILABLE, vec![]));
     (1..=3).for_each(|id| set_cut_off(&cluster, id, false));
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_requests_of_many_groups_do_not_time_out_on_a_slow_link() {
+    let cluster = start_cluster().await;
+    let delay = SECOND * 15 / 100;
+    let slow = MemoryFaults {
+        delay_min: delay,
+        delay_max: delay,
+        resets_per_million_writes: 0,
+        window_bytes: 1 << 20,
+    };
+    cluster.machines.network.set_faults(slow);
+    let remote = &cluster.brokers[leader_of(&cluster, SHARE_GROUP_STATE).unwrap() as usize % 3];
+    let initialize = StateRequest::Initialize { state_epoch: 1, start_offset: 0 };
+    let requests = (0..100).map(|it| (key_of(&cluster, &format!("g{it}")), initialize.clone()));
+    let results = broker(remote).shares.state.send_all(requests.collect()).await;
+    assert_eq!(results.iter().filter(|(_, result)| result.is_ok()).count(), 100);
     cluster.stop().await;
 }
 

@@ -67,6 +67,7 @@ impl LedShare {
                 let offsets = offsets.iter().map(|it| format!("{}-{}", it.start, it.end.0 - 1));
                 let offsets = Vec::from_iter(offsets).join(",");
                 error!(group, %partition, offsets, reason, "archived records without dead letters");
+                self.report_dropped_letters(reason);
             }
             (failure_count, isolation) = (0, isolation.widened());
             self.archive_dead_letters(offsets, refusal.is_none());

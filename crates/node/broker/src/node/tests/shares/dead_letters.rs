@@ -123,6 +123,10 @@ async fn records_are_archived_and_counted_if_the_topic_cannot_take_dead_letters(
         assert!(
             metrics.contains("inflightmessagecount{group=\"g\",topic=\"t\",partition=\"0\"} 0\n")
         );
+        let findings = broker(&cluster.brokers[cluster.leader()]).environment.findings.clone();
+        assert_eq!(findings.current()[0].check, "dead-letters-dropped");
+        pass(600 * SECOND).await;
+        assert_eq!(findings.current(), []);
         cluster.stop().await;
     }
 }
