@@ -1,5 +1,7 @@
 //! The tools for share groups against a node.
 
+use std::process::Stdio;
+
 use serde_json::json;
 
 use crate::cluster::Cluster;
@@ -97,9 +99,22 @@ fn dead_letters_are_resent_once_with_or_without_a_copy() {
     let letters = "--topic dlq.t --from-beginning --max-messages 4";
     assert_eq!(cluster.run("console-consumer", letters).out, "null\nnull\n2\n3\n");
 
-    for mode in ["--dry-run", "--execute"] {
-        assert_eq!(resend(mode).objects()[0]["recordCount"], 4);
-    }
+    assert_eq!(resend("--dry-run").objects()[0]["recordCount"], 4);
+    let line = format!(
+        "share-groups --bootstrap-server {} --resend-dead-letters --group g --execute",
+        cluster.node.address
+    );
+    let runs = [0; 2].map(|_| {
+        cluster
+            .directory
+            .command(&line)
+            .stdout(Stdio::null())
+            .stderr(Stdio::null())
+            .spawn()
+            .unwrap()
+    });
+    assert!(runs.map(|mut run| run.wait().unwrap().success()).contains(&true));
+    cluster.expect("get-offsets", "--topic t", "t:0:14\n");
     assert_eq!(resend("--execute").out, "");
     let resent = "--topic t --partition 0 --offset 10 --max-messages 4 \
                   --formatter-property print.headers=true";

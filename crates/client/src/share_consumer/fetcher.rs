@@ -32,6 +32,9 @@ use crate::record::milliseconds;
 
 /// The first version of ShareFetch and ShareAcknowledge with renewals (KIP-1222).
 const VERSION: i16 = 2;
+/// A fetch that times out makes the next ones this many times smaller, down to a minimum.
+const SHRINK_FACTOR: i32 = 8;
+const SHRUNK_BYTES_MIN: i32 = 1 << 20;
 
 /// The session at one leader, which its task and its records share.
 #[derive(Default)]
@@ -48,6 +51,7 @@ pub(super) struct Fetcher {
     /// The broker ends a session with its connection.
     purpose: Purpose,
     decompressor: Decompressor,
+    fetch_bytes_max: i32,
 }
 
 /// One partition of a fetch response.
@@ -64,6 +68,7 @@ impl Fetcher {
             node,
             purpose: shared.cluster.dedicated(),
             decompressor: Decompressor::new(),
+            fetch_bytes_max: shared.settings.fetch_bytes_max,
         }
     }
 
@@ -129,12 +134,24 @@ impl Fetcher {
             }
             Err(error) => {
                 lock(&self.leader.session).on_failure(request, &error);
+                if is_fetch && error.kind() == ErrorKind::Timeout {
+                    self.shrink_fetches();
+                }
                 self.report(error);
                 false
             }
         };
         if is_fetch {
             self.shared.demand.send_if_modified(|demand| demand.on_fetched(has_records));
+        }
+    }
+
+    /// On a slow link, each response that is too large would use up a delivery of its records.
+    fn shrink_fetches(&mut self) {
+        if self.fetch_bytes_max > SHRUNK_BYTES_MIN {
+            self.fetch_bytes_max = (self.fetch_bytes_max / SHRINK_FACTOR).max(SHRUNK_BYTES_MIN);
+            let (node, size) = (self.node, self.fetch_bytes_max);
+            warn!("A share fetch from node {node} timed out, so the next ask for {size} bytes");
         }
     }
 
@@ -173,7 +190,7 @@ impl Fetcher {
             share_session_epoch: request.epoch,
             max_wait_ms: milliseconds(wait_max),
             min_bytes: settings.fetch_bytes_min,
-            max_bytes: settings.fetch_bytes_max,
+            max_bytes: self.fetch_bytes_max,
             max_records: settings.records_max,
             batch_size: settings.records_max,
             share_acquire_mode: settings.is_record_limit.into(),

@@ -326,11 +326,13 @@ const QUANTILES: [(f64, &str); 6] = [
     (0.999, "999thPercentile"),
 ];
 
-/// A histogram being read: the bounds of its buckets with the number of values below each.
+/// A histogram being read: the bounds of its buckets with the number of values below each. A
+/// summary has no buckets.
 #[derive(Default)]
 struct Histogram {
     buckets: Vec<Bucket>,
     sum: f64,
+    count: f64,
 }
 
 /// The objects in the response of a node.
@@ -339,7 +341,8 @@ pub(super) fn parse(text: &str) -> Objects {
     let mut objects = Objects::new();
     let families = text.lines().filter_map(|line| {
         let family = line.strip_prefix("# TYPE ")?;
-        family.strip_suffix(" histogram")
+        let summary = family.strip_suffix(" summary").filter(|name| names.contains_key(*name));
+        family.strip_suffix(" histogram").or(summary)
     });
     let families: BTreeSet<&str> = families.collect();
     let mut histograms: BTreeMap<ObjectName, Histogram> = BTreeMap::new();
@@ -368,6 +371,7 @@ pub(super) fn parse(text: &str) -> Objects {
                 histogram.buckets.push(Bucket { bound, count: value as u64 });
             }
             ("_sum", _) => histogram.sum = value,
+            ("_count", _) => histogram.count = value,
             _ => {}
         }
     }
@@ -428,12 +432,13 @@ fn object_of(
 
 impl Histogram {
     fn attributes(self) -> BTreeMap<String, String> {
-        let count = self.buckets.last().map_or(0.0, |bucket| bucket.count as f64);
+        let count = self.buckets.last().map_or(self.count, |bucket| bucket.count as f64);
         let mean = if count > 0.0 { self.sum / count } else { 0.0 };
-        let quantiles = QUANTILES.into_iter().map(|(quantile, name)| {
-            let value = exposition::quantile(&self.buckets, quantile).unwrap_or(0.0);
-            (name.to_owned(), numbers::double(value))
-        });
+        let quantiles =
+            QUANTILES.into_iter().filter(|_| !self.buckets.is_empty()).map(|(quantile, name)| {
+                let value = exposition::quantile(&self.buckets, quantile).unwrap_or(0.0);
+                (name.to_owned(), numbers::double(value))
+            });
         let count = ("Count".to_owned(), count.to_string());
         let mean = ("Mean".to_owned(), numbers::double(mean));
         quantiles.chain([count, mean]).collect()
@@ -501,6 +506,14 @@ mod tests {
                 ("kafka.server:type=raft-metrics", "current-state", "leader"),
             ],
         );
+    }
+
+    #[test]
+    fn a_summary_has_a_count_and_a_mean() {
+        let name = "kafka_server_sharegroupmetrics_partitionloadtimems";
+        let object = "kafka.server:type=ShareGroupMetrics,name=PartitionLoadTimeMs";
+        let text = format!("# TYPE {name} summary\n{name}_sum 6\n{name}_count 4\n");
+        check(&text, &[(object, "Count", "4"), (object, "Mean", "1.5")]);
     }
 
     #[test]

@@ -8,6 +8,7 @@ mod change;
 mod describe;
 mod options;
 mod resend;
+mod resend_lock;
 
 use std::process::ExitCode;
 

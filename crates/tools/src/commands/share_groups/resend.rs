@@ -25,6 +25,7 @@ use protocol::dead_letters::{DELIVERY_COUNT, GROUP, MESSAGE, OFFSET, PARTITION, 
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 use tokio::time::Instant;
 
+use super::resend_lock;
 use crate::cluster;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
@@ -92,12 +93,23 @@ pub(super) async fn run(
         producer: is_executed.then_some(producer),
         counts: BTreeMap::new(),
     };
+    let lock = match is_executed {
+        true => Some(
+            tokio::time::timeout(timeout, resend_lock::acquire(cluster, group))
+                .await
+                .context("join a group")??,
+        ),
+        false => None,
+    };
     let mut result = Ok(());
     for index in 0..count {
         result = resend.resend_partition(TopicPartition::new(&*topic, index)).await;
         if result.is_err() {
             break;
         }
+    }
+    if let Some(lock) = lock {
+        lock.leave().await;
     }
     resend.print(out)?;
     let is_complete = !resend.has_gap && resend.counts.values().all(|counts| counts.missing == 0);
