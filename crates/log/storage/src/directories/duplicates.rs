@@ -120,8 +120,12 @@ async fn is_unused(disk: &dyn Disk, path: &Path) -> bool {
             name.offset == Offset::ZERO && name.stage == LogFileStage::Live && is_empty
         }
         None if crate::log::is_epoch_marker(&entry.name) => true,
-        None => [PartitionMetadata::FILE_NAME, LeaderEpochs::FILE_NAME, incomplete::FILE_NAME]
-            .contains(&&*entry.name),
+        None => {
+            // An interrupted replacement leaves its temporary file.
+            let name = entry.name.strip_suffix(".tmp").unwrap_or(&entry.name);
+            [PartitionMetadata::FILE_NAME, LeaderEpochs::FILE_NAME, incomplete::FILE_NAME]
+                .contains(&name)
+        }
     })
 }
 

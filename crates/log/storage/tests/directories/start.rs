@@ -376,6 +376,20 @@ fn partitions_that_began_empty_elsewhere_give_way_when_their_directory_is_back()
     }
 }
 
+/// A directory has failed during the creation, which then continued in the other one.
+#[test]
+fn an_unfinished_creation_is_removed_if_the_partition_is_in_another_directory() {
+    let (_, disk) = disk();
+    run(async {
+        fill_alone(&disk, PATHS[1], &[("t-0", &["a"])]).await;
+        fill_alone(&disk, PATHS[0], &[]).await;
+        disk.create_directories(Path::new("/data/d1/t-0")).await.unwrap();
+        write(disk.as_ref(), "/data/d1/t-0/partition.metadata.tmp", "version: 0\n").await;
+        let node = Node::start(&disk).await;
+        assert_eq!(values(&node.find("t-0").unwrap()).await, ["a"]);
+    });
+}
+
 #[test]
 fn two_topics_of_one_name_are_kept_until_one_is_set_aside() {
     for (stale, current) in [(0, 1), (1, 0)] {
