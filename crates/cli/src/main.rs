@@ -12,6 +12,7 @@ mod failure;
 mod node_tools;
 mod platform;
 mod process;
+mod schemas;
 mod server;
 mod shell;
 mod zookeeper;

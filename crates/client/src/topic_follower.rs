@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::pin::Pin;
+use std::sync::Arc;
 use std::task::Poll;
 use std::time::Duration;
 
@@ -34,6 +35,11 @@ pub trait Replayer: Send + 'static {
 
     /// The consumer has reset this many positions, because they were no longer in the log.
     fn on_resets(&mut self, _count: u64) {}
+
+    /// Whether to read the partition of the last record from its beginning again.
+    fn take_restart(&mut self) -> bool {
+        false
+    }
 }
 
 impl<F: FnMut(ConsumerRecord) + Send + 'static> Replayer for F {
@@ -141,9 +147,18 @@ async fn follow(
         // Transaction markers move a position without a record, so publish after every wakeup.
         let error = poll_fn(|context| {
             while let Poll::Ready(Some(next)) = Pin::new(&mut consumer).poll_next(context) {
-                match next {
-                    Ok(record) => replayer.apply(record),
-                    Err(error) => return Poll::Ready(error),
+                let applied = next.and_then(|record| {
+                    let (topic, index) = (Arc::clone(&record.topic), record.partition);
+                    replayer.apply(record);
+                    match replayer.take_restart() {
+                        true => {
+                            consumer.seek(&TopicPartition::new(&*topic, index), SeekTo::Beginning)
+                        }
+                        false => Ok(()),
+                    }
+                });
+                if let Err(error) = applied {
+                    return Poll::Ready(error);
                 }
             }
             let total = consumer.metrics().fetches.reset_count;

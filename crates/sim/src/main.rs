@@ -10,7 +10,7 @@
     reason = "the reports are for the person who started it"
 )]
 
-use sim::{Outcome, QueueCounters, StreamsCounters, Violation};
+use sim::{Outcome, QueueCounters, RegistryCounters, StreamsCounters, Violation};
 use std::fmt::Display;
 use std::ops::{AddAssign, Range};
 use std::process::ExitCode;
@@ -22,6 +22,7 @@ usage: sim [SUBJECT] --seed N [--steps M] [--count K]
   --latency  that cluster without faults, with a round trip of 100 to 400 ms
   --streams  three instances of a klamm-streams application on that cluster
   --queue    the workers of a share group on that cluster
+  --registry three schema registries on that cluster
   --cores    only the cores of several brokers and controllers
   --seed N   the first seed
   --steps M  faults in each run; 12 if not given; the cores have their own number
@@ -39,6 +40,7 @@ enum Subject {
     Latency,
     Streams,
     Queue,
+    Registry,
     Cores,
 }
 
@@ -73,6 +75,13 @@ fn main() -> ExitCode {
         Subject::Queue => {
             run_application("--queue", sim::run_queue, QueueCounters::too_few, seeds, &arguments)
         }
+        Subject::Registry => run_application(
+            "--registry",
+            sim::run_registry,
+            RegistryCounters::too_few,
+            seeds,
+            &arguments,
+        ),
         Subject::Cores => run_cores(seeds, arguments.count),
     }
 }
@@ -180,6 +189,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
         Some((first, rest)) if first == "--cores" => (Subject::Cores, rest),
         Some((first, rest)) if first == "--streams" => (Subject::Streams, rest),
         Some((first, rest)) if first == "--queue" => (Subject::Queue, rest),
+        Some((first, rest)) if first == "--registry" => (Subject::Registry, rest),
         _ => (Subject::Node, arguments),
     };
     let mut parsed = Arguments { subject, seed: 0, steps: STEPS, count: 1 };

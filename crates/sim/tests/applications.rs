@@ -42,6 +42,17 @@ fn a_share_group_finishes_each_job_and_no_confirmed_one_returns() {
 }
 
 #[test]
+fn registries_lose_no_schema_and_give_no_id_two_meanings() {
+    let mut total = sim::RegistryCounters::default();
+    for seed in [1, 2] {
+        let outcome = sim::run_registry(seed, 4);
+        expect_none(seed, outcome.violation);
+        total += outcome.counters;
+    }
+    assert!(total.registered > 200 && total.claims > 4, "{total}");
+}
+
+#[test]
 fn a_commit_to_an_unavailable_partition_times_out_and_is_repeated() {
     check(&["in"], async |mut testbed| {
         let out = NewTopic { name: "out".into(), assignment: vec![vec![3]], ..NewTopic::default() };
@@ -170,12 +181,12 @@ fn a_followed_topic_is_not_read_to_the_end_of_a_former_leader() {
         send(&testbed, "state", &["a"]).await?;
         let metadata = testbed.admin()?.cluster().refresh(&["state"]).await?;
         let leader = metadata.leader("state", 0).unwrap();
-        let stale = testbed.client("reader");
-        stale.copy_metadata_from(testbed.admin()?.cluster());
         testbed.set_cut_off(leader, true);
         sleep(10 * SECOND).await;
         send(&testbed, "state", &["b"]).await?;
 
+        let stale = testbed.client_of(&metadata.node(leader).unwrap().address.to_string())?;
+        stale.refresh(&["state"]).await?;
         let count = Arc::new(AtomicUsize::new(0));
         let applied = Arc::clone(&count);
         let apply = move |_| _ = applied.fetch_add(1, Ordering::Relaxed);

@@ -59,6 +59,9 @@ const SCENARIOS: &[Stage] = &[
             workspace::run(python_check(root, "share-clients")?.env("KAFKA_VERSION", "4.4.0"))
         },
     },
+    Stage { name: "schema-clients", work: |root| check_schemas(root, "clients", "klamm") },
+    Stage { name: "schema-formats", work: |root| check_schemas(root, "formats", "1000") },
+    Stage { name: "schema-instances", work: |root| check_schemas(root, "instances", "4") },
     Stage { name: "recovery", work: |root| run_python(root, "recovery", &[]) },
     Stage { name: "connect", work: frameworks::connect },
     Stage { name: "streams", work: frameworks::streams },
@@ -109,6 +112,9 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "shares-kafka",
         work: |root| run_python(root, "shares", &["kafka", "klamm", "kafka"]),
     },
+    Stage { name: "schema-clients-kafka", work: |root| check_schemas(root, "clients", "kafka") },
+    Stage { name: "schema-formats-long", work: |root| check_schemas(root, "formats", "10000") },
+    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "200") },
     Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
     Stage { name: "example-bank", work: examples::audit_bank },
@@ -204,6 +210,10 @@ fn check(root: &Path, name: &str, programs: &[&str]) -> Result<Command> {
 /// Runs `tests/compat/NAME/main.py` with further arguments.
 fn run_python(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
     workspace::run(python_check(root, name)?.args(arguments))
+}
+
+fn check_schemas(root: &Path, check: &str, argument: &str) -> Result<()> {
+    run_python(root, "schemas", &[check, argument])
 }
 
 /// Runs `tests/compat/NAME/main.py` with an example program of the workspace.

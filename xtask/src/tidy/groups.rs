@@ -14,6 +14,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("client", &["base"]),
     ("streams", &["base", "client"]),
     ("connect", &["base", "client"]),
+    ("schema", &["base", "client"]),
     ("operations", &["base", "client"]),
     ("console", &["base", "client", "operations"]),
     // Some tools read a node's files and configuration.
@@ -29,12 +30,13 @@ const GROUPS: &[(&str, &[&str])] = &[
             // Only in the tests of released data.
             "streams",
             "connect",
+            "schema",
             "operations",
             "console",
             "tools",
         ],
     ),
-    ("sim", &["base", "log", "node", "client", "streams"]),
+    ("sim", &["base", "log", "node", "client", "streams", "schema"]),
 ];
 
 /// A crate outside the groups, or its dependencies on groups that it may not use.

@@ -157,6 +157,11 @@ const LAYERS: &[Layer] = &[
             "rest",
         ],
     ),
+    shell("schema-formats", &["protocol", "java"]),
+    shell(
+        "schema-registry",
+        &["protocol", "java", "security", "net", "exposition", "rest", "client", "schema-formats"],
+    ),
     shell(
         "zookeeper-shell",
         &["protocol", "java", "security", "net", "znode", "zookeeper", "terminal"],
@@ -189,6 +194,10 @@ const LAYERS: &[Layer] = &[
             "zookeeper-shell",
             "terminal",
             "inspection",
+            "providers",
+            "rest",
+            "schema-formats",
+            "schema-registry",
         ],
     )
     .with_one_unsafe_module(),
@@ -208,6 +217,7 @@ const LAYERS: &[Layer] = &[
             "broker",
             "client",
             "streams",
+            "schema-registry",
         ],
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),

@@ -114,7 +114,7 @@ impl RestClient {
     async fn connector(&self) -> Result<&TlsConnector, String> {
         let settings = Arc::clone(&self.tls_settings);
         let load = || async move {
-            let loaded = tokio::task::spawn_blocking(move || tls::connector(&settings)).await;
+            let loaded = tokio::task::spawn_blocking(move || tls::https_connector(&settings)).await;
             loaded.map_err(|error| error.to_string())?.map_err(|error| error.to_string())
         };
         self.connector.get_or_try_init(load).await

@@ -29,5 +29,5 @@ pub use metrics::{MetricsEndpoint, Monitored, Response};
 pub use own_hosts::OwnHosts;
 pub use process::ProcessUsage;
 pub use server::{Server, ServerOptions, Service};
-pub use tls::https_acceptor;
+pub use tls::{https_acceptor, https_connector};
 pub use users::Users;

@@ -32,7 +32,7 @@ pub fn https_acceptor(settings: &ConfigMap) -> Result<(TlsAcceptor, ClientAuth),
 }
 
 /// Returns a connector that follows the files of its stores.
-pub(crate) fn connector(settings: &ConfigMap) -> Result<TlsConnector, Error> {
+pub fn https_connector(settings: &ConfigMap) -> Result<TlsConnector, Error> {
     TlsConnector::reloading(&config(settings)?, |path| fs::read(path)).map_err(invalid)
 }
 

@@ -19,8 +19,8 @@ use crate::server;
 use crate::{platform, zookeeper};
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Exits with 0 if the node, ZooKeeper server, Connect worker or console of this \
-            container is ready, and with 1 otherwise. Run it as the server's user.",
+    about: "Exits with 0 if the server or console of this container is ready, and with 1 \
+            otherwise. Run it as the server's user.",
     options: &[OptionSpec::HELP],
     operand: "",
 };
@@ -57,7 +57,7 @@ fn is_idle_client() -> bool {
     };
     // Confluent's examples give their clients `KAFKA_BROKER_ID: ignored`.
     let has_settings = system::variables().iter().any(|(name, value)| {
-        let prefixes = ["KAFKA_", "CONNECT_", "ZOO", "KLAMM_ROLE"];
+        let prefixes = ["KAFKA_", "CONNECT_", "SCHEMA_REGISTRY_KAFKA", "ZOO", "KLAMM_ROLE"];
         value != "ignored" && prefixes.iter().any(|prefix| name.starts_with(prefix))
     });
     is_idle && !has_settings

@@ -15,14 +15,16 @@ use super::plan::{NodePlan, Plan, Server};
 use super::{console, init, topics};
 use crate::connect::worker;
 use crate::process::Control;
+use crate::schemas::registry;
 use crate::server::{self, StartArguments};
 use crate::zookeeper;
 
 pub(crate) const CONTROL: Control = Control {
-    about: "Starts a broker, a ZooKeeper server, a Connect worker or the web console, as the \
-            environment variables of the apache/kafka, Confluent, Bitnami, wurstmeister or Kafka \
-            UI images describe it. KLAMM_ROLE=kafka, zookeeper, connect or console overrides the \
-            choice. Unlike the other start commands, it listens on all addresses by default.",
+    about: "Starts a broker, a ZooKeeper server, a Connect worker, a schema registry or the web \
+            console, as the environment variables of the apache/kafka, Confluent, Bitnami, \
+            wurstmeister or Kafka UI images describe it. KLAMM_ROLE=kafka, zookeeper, connect, \
+            schema-registry or console overrides the choice. Unlike the other start commands, it \
+            listens on all addresses by default.",
     options: &[OptionSpec::HELP],
     operand: "",
 };
@@ -42,6 +44,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         Server::Node(node) => run_node(&node, variables, out),
         Server::ZooKeeper => zookeeper::start::run_with_variables(variables, out),
         Server::Worker(properties) => worker::run_with_properties(properties, &variables, out),
+        Server::Registry(properties) => registry::run_with_properties(properties, &variables, out),
         Server::Console(plan) => match console::exec(&plan, variables)? {},
     }
 }

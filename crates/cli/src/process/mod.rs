@@ -24,7 +24,8 @@ pub(crate) use descriptors::raise_limit as raise_descriptor_limit;
 pub(crate) use log_levels::install as install_log;
 pub(crate) use panics::abort_at_panics;
 pub(crate) use presence::{
-    CONSOLE_PROCESS_NAME, Presence, WORKER_PROCESS_NAME, ZOOKEEPER_PROCESS_NAME,
+    CONSOLE_PROCESS_NAME, Presence, REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME,
+    ZOOKEEPER_PROCESS_NAME,
 };
 pub(crate) use running::local_worker;
 pub(crate) use zookeepers::RunningZooKeeper;

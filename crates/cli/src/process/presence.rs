@@ -36,6 +36,9 @@ pub(crate) const PROCESS_NAME: &str = "klamm-server";
 /// The name of a Connect worker, which the commands on nodes therefore do not find.
 pub(crate) const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
+/// The name of a schema registry.
+pub(crate) const REGISTRY_PROCESS_NAME: &str = "klamm-registry";
+
 /// The name of a web console in the background.
 pub(crate) const CONSOLE_PROCESS_NAME: &str = "klamm-console";
 

@@ -2,7 +2,7 @@
 
 use anyhow::{Result, ensure};
 
-use crate::process::presence::{PROCESS_NAME, WORKER_PROCESS_NAME};
+use crate::process::presence::{PROCESS_NAME, REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME};
 use crate::process::running;
 use crate::process::statement::Phase;
 
@@ -12,7 +12,11 @@ use crate::process::statement::Phase;
 /// When one of them is not ready.
 pub(crate) fn require_all_ready() -> Result<usize> {
     let mut count = 0;
-    for (kind, name) in [("node", PROCESS_NAME), ("worker", WORKER_PROCESS_NAME)] {
+    for (kind, name) in [
+        ("node", PROCESS_NAME),
+        ("worker", WORKER_PROCESS_NAME),
+        ("registry", REGISTRY_PROCESS_NAME),
+    ] {
         for process in running::find(name)? {
             let phase = process.statement.phase;
             ensure!(phase == Phase::Ready, "the {kind} is {phase}");

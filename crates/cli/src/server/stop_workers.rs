@@ -1,4 +1,5 @@
-//! `klamm connect stop`, which finds and signals Connect workers in the same way as nodes.
+//! `klamm connect stop` and `schema-registry stop`, which find and signal their processes in the
+//! same way as nodes.
 
 use std::process::ExitCode;
 
@@ -9,7 +10,7 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 
 use crate::process::Control;
-use crate::process::presence::WORKER_PROCESS_NAME;
+use crate::process::presence::{REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME};
 use crate::process::running::{self, RunningNode};
 
 pub(crate) const CONTROL: Control = Control {
@@ -19,25 +20,47 @@ pub(crate) const CONTROL: Control = Control {
     operand: "[PID]...",
 };
 
+pub(crate) const REGISTRIES: Control = Control {
+    about: "Shuts down the schema registries that this user runs on this machine, or only those \
+            with the given process ids, and waits until they have exited.",
+    ..CONTROL
+};
+
 pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let Some((_, pids)) = CONTROL.read_with_operands(call, out)? else {
+    stop(&CONTROL, ("worker", WORKER_PROCESS_NAME), call, out)
+}
+
+pub(crate) fn stop_registries(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    stop(&REGISTRIES, ("registry", REGISTRY_PROCESS_NAME), call, out)
+}
+
+fn stop(
+    control: &Control,
+    (kind, name): (&str, &str),
+    call: &Call,
+    out: &mut dyn Output,
+) -> Result<ExitCode> {
+    let Some((_, pids)) = control.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let pid_of = |worker: &RunningNode| worker.pid.as_raw_pid().to_string();
-    let mut workers = running::find(WORKER_PROCESS_NAME)?;
+    let pid_of = |process: &RunningNode| process.pid.as_raw_pid().to_string();
+    let mut processes = running::find(name)?;
     for pid in &pids {
-        ensure!(workers.iter().any(|it| pid_of(it) == *pid), "no worker has the process id {pid}");
+        ensure!(
+            processes.iter().any(|it| pid_of(it) == *pid),
+            "no {kind} has the process id {pid}"
+        );
     }
-    workers.retain(|worker| pids.is_empty() || pids.contains(&pid_of(worker)));
-    ensure!(!workers.is_empty(), "no worker to stop");
-    for worker in &workers {
-        worker.ask_to_stop().with_context(|| format!("signal process {}", pid_of(worker)))?;
+    processes.retain(|process| pids.is_empty() || pids.contains(&pid_of(process)));
+    ensure!(!processes.is_empty(), "no {kind} to stop");
+    for process in &processes {
+        process.ask_to_stop().with_context(|| format!("signal process {}", pid_of(process)))?;
     }
-    for worker in &workers {
-        let pid = worker.pid.as_raw_pid();
-        worker.wait(None).with_context(|| format!("wait for process {pid}"))?;
+    for process in &processes {
+        let pid = process.pid.as_raw_pid();
+        process.wait(None).with_context(|| format!("wait for process {pid}"))?;
         let row = Object::new().with("pid", pid).with("state", "stopped");
-        out.rows([row], || format!("the worker (process {pid}) has stopped\n"))?;
+        out.rows([row], || format!("the {kind} (process {pid}) has stopped\n"))?;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -21,6 +21,7 @@ use tools::commands::{
 use super::{completions, links, manual};
 use crate::connect::{connectors, health, worker};
 use crate::node_tools::{metadata_shell, storage};
+use crate::schemas::{evolution, reading, registry, transfer};
 use crate::{console, container, server, zookeeper};
 
 /// A row of the table of commands.
@@ -389,6 +390,86 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: connectors::snapshot::CONTROL.grammar(),
         marks_failures: false,
         run: connectors::snapshot::run,
+    },
+    Command {
+        words: &["schema-registry", "start"],
+        tool: "schema-registry-local-start",
+        about: "Start a schema registry; no configuration is needed.",
+        grammar: registry::START.grammar(),
+        marks_failures: false,
+        run: registry::start,
+    },
+    Command {
+        words: &["schema-registry", "stop"],
+        tool: "schema-registry-stop",
+        about: "Stop the schema registries on this machine.",
+        grammar: server::stop_workers::REGISTRIES.grammar(),
+        marks_failures: false,
+        run: server::stop_workers::stop_registries,
+    },
+    Command {
+        words: &["schema-registry-start"],
+        tool: "schema-registry-start",
+        about: "Start a schema registry with a properties file.",
+        grammar: registry::START_WITH_FILE.grammar(),
+        marks_failures: false,
+        run: registry::start_with_file,
+    },
+    Command {
+        words: &["schemas", "list"],
+        tool: "kafka-schemas-list",
+        about: "List subjects, or the versions of one.",
+        grammar: reading::LIST.grammar(),
+        marks_failures: false,
+        run: reading::list,
+    },
+    Command {
+        words: &["schemas", "get"],
+        tool: "kafka-schemas-get",
+        about: "Print a schema.",
+        grammar: reading::GET.grammar(),
+        marks_failures: false,
+        run: reading::get,
+    },
+    Command {
+        words: &["schemas", "register"],
+        tool: "kafka-schemas-register",
+        about: "Register a schema.",
+        grammar: evolution::REGISTER.grammar(),
+        marks_failures: false,
+        run: evolution::register,
+    },
+    Command {
+        words: &["schemas", "check"],
+        tool: "kafka-schemas-check",
+        about: "Check whether a schema is compatible.",
+        grammar: evolution::CHECK.grammar(),
+        marks_failures: false,
+        run: evolution::check,
+    },
+    Command {
+        words: &["schemas", "diff"],
+        tool: "kafka-schemas-diff",
+        about: "Compare two versions of a schema.",
+        grammar: evolution::DIFF.grammar(),
+        marks_failures: false,
+        run: evolution::diff,
+    },
+    Command {
+        words: &["schemas", "export"],
+        tool: "kafka-schemas-export",
+        about: "Print all schemas and settings of a registry.",
+        grammar: transfer::EXPORT.grammar(),
+        marks_failures: false,
+        run: transfer::export,
+    },
+    Command {
+        words: &["schemas", "import"],
+        tool: "kafka-schemas-import",
+        about: "Load an export into a registry, with its ids.",
+        grammar: transfer::IMPORT.grammar(),
+        marks_failures: false,
+        run: transfer::import,
     },
     Command {
         words: &["zookeeper", "start"],

@@ -358,7 +358,8 @@ mod tests {
         };
         check(
             "klamm start server.properties",
-            "`server start`, `cluster start`, `connect start` or `zookeeper start`",
+            "`server start`, `cluster start`, `connect start`, `schema-registry start`, \
+             `schema-registry-start` or `zookeeper start`",
         );
         check("klamm cluster-start", "`cluster start`");
         let server = "`server start`, `server stop`, `server restart`, `server status` or \

@@ -57,7 +57,10 @@ pub(super) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn tool_names(includes_zookeeper: bool) -> Vec<&'static str> {
     let commands = COMMANDS.iter().filter(|command| match command.words {
         ["completions" | "console" | "links" | "man"] => false,
-        [_] | ["server", "start" | "stop"] | ["zookeeper", "shell"] => true,
+        [_]
+        | ["server", "start" | "stop"]
+        | ["schema-registry", "stop"]
+        | ["zookeeper", "shell"] => true,
         ["zookeeper", "server"] => includes_zookeeper,
         _ => false,
     });

@@ -23,6 +23,7 @@ mod oauth;
 mod program;
 mod reassigning;
 mod released;
+mod schemas;
 mod secured_tools;
 mod server_control;
 mod share_groups;

@@ -6,6 +6,7 @@ use std::{env, io, thread};
 
 use anyhow::{Context, Result, bail};
 use connect::{DEFAULT_URL, Method, RestClient, RestRequest, StatusCode, path_segment};
+use security::ConfigMap;
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::{OptionSpec, Values};
@@ -27,9 +28,9 @@ pub(super) const USER: OptionSpec = OptionSpec::optional(
     "Credentials for basic authentication. Default: $KLAMM_CONNECT_USER, which other users of \
      this machine cannot see.",
 );
-pub(super) const CA_FILE: OptionSpec =
+pub(crate) const CA_FILE: OptionSpec =
     OptionSpec::optional("ca-file", "FILE", "The certificates to trust for HTTPS, in PEM format.");
-pub(super) const TLS_CONFIG: OptionSpec = OptionSpec::optional(
+pub(crate) const TLS_CONFIG: OptionSpec = OptionSpec::optional(
     "command-config",
     "FILE",
     "A properties file with ssl.* keys for HTTPS, such as a client's key store.",
@@ -85,6 +86,16 @@ pub(super) fn run(
     }
 }
 
+/// The `ssl.*` keys of `--command-config` and `--ca-file`.
+pub(crate) fn tls_settings(values: &Values) -> Result<ConfigMap> {
+    let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
+    let mut tls = tls.transpose()?.unwrap_or_default();
+    if let Some(file) = values.last(CA_FILE.long) {
+        tls.set("ssl.truststore.location", file);
+    }
+    Ok(tls)
+}
+
 pub(super) fn connector_path(name: &str, suffix: &str) -> String {
     format!("/connectors/{}{suffix}", path_segment(name))
 }
@@ -107,12 +118,7 @@ impl Session {
     fn new(values: Values, operands: Vec<String>) -> Result<Self> {
         let default = || env::var("KLAMM_CONNECT_URL").unwrap_or_else(|_| DEFAULT_URL.to_owned());
         let url = values.last(URL.long).map_or_else(default, str::to_owned);
-        let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
-        let mut tls = tls.transpose()?.unwrap_or_default();
-        if let Some(file) = values.last(CA_FILE.long) {
-            tls.set("ssl.truststore.location", file);
-        }
-        let (url, client) = endpoint::resolve(url, tls, values.last(USER.long));
+        let (url, client) = endpoint::resolve(url, tls_settings(&values)?, values.last(USER.long));
         if operands.iter().any(String::is_empty) {
             bail!("an argument is empty");
         }

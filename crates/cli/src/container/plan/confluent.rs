@@ -36,6 +36,7 @@ pub(super) fn refuse_unread_files(environment: &Environment<'_>, role: Role) -> 
             &["/etc/confluent/docker/kafka-connect.properties.template"],
             Some("/etc/kafka-connect/kafka-connect.properties"),
         ),
+        Role::Registry => (&["/etc/confluent/docker/schema-registry.properties.template"], None),
         Role::Console => return Ok(()),
     };
     let generated = generated.filter(|_| environment.get(IS_LAUNCH).is_some());

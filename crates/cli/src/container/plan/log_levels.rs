@@ -5,11 +5,12 @@ use super::role::Role;
 
 const VARIABLE: &str = "KLAMM_LOG";
 /// The modules whose startup lines scripts wait for. The root level does not hide them.
-const STARTUP_MODULES: [&str; 4] = [
+const STARTUP_MODULES: [&str; 5] = [
     "broker::node::start",
     "broker::node::start_broker",
     "klamm_connect::worker",
     "klamm::container",
+    "klamm::schemas",
 ];
 /// Java loggers with their counterparts. Other names are kept, such as `kafka.authorizer.logger`.
 const LOGGERS: [(&str, &str); 13] = [
@@ -36,6 +37,7 @@ pub(super) fn translate(environment: &mut Environment<'_>, role: Role) {
         Role::Node => ("KAFKA", "KAFKA_LOG_LEVEL"),
         Role::ZooKeeper => ("ZOOKEEPER", "ZOO_LOG_LEVEL"),
         Role::Worker => ("CONNECT", "LOG_LEVEL"),
+        Role::Registry => ("SCHEMA_REGISTRY", "LOG_LEVEL"),
         Role::Console => ("KLAMM_CONSOLE", "LOGGING_LEVEL_ROOT"),
     };
     let root = environment.take(&format!("{prefix}_LOG4J_ROOT_LOGLEVEL"));

@@ -18,6 +18,7 @@ mod node_settings;
 mod other_products;
 mod peers;
 mod plaintext;
+mod registry;
 mod role;
 #[cfg(test)]
 mod tests;
@@ -48,6 +49,7 @@ pub(super) enum Server {
     Node(NodePlan),
     ZooKeeper,
     Worker(ConfigMap),
+    Registry(ConfigMap),
     Console(ConsolePlan),
 }
 
@@ -64,6 +66,7 @@ impl Plan {
                 Server::ZooKeeper
             }
             Role::Worker => Server::Worker(worker::properties(&environment)?),
+            Role::Registry => Server::Registry(registry::properties(&environment)?),
             Role::Console => Server::Console(ConsolePlan::new(&mut environment)?),
         };
         Ok(Self { server, variables: environment.variables(), warnings: environment.warnings })

@@ -9,14 +9,12 @@ use super::console::BOOTSTRAP_VARIABLE;
 use super::environment::Environment;
 
 /// Products with the prefixes of their variables.
-const SERVERS: [(&str, &str); 8] = [
+const SERVERS: [(&str, &str); 6] = [
     ("Apicurio Registry", "APICURIO_ REGISTRY_KAFKASQL_"),
     ("Confluent's REST Proxy", "KAFKA_REST_BOOTSTRAP_ KAFKA_REST_HOST_NAME KAFKA_REST_LISTENERS"),
     ("Debezium Server", "DEBEZIUM_SINK_ DEBEZIUM_SOURCE_"),
     ("Karapace", "KARAPACE_"),
     ("Lenses", "LENSES_"),
-    ("Schema Registry", "SCHEMA_REGISTRY_KAFKASTORE_ SCHEMA_REGISTRY_KAFKA_BROKERS"),
-    ("Schema Registry", "SCHEMA_REGISTRY_HOST_NAME SCHEMA_REGISTRY_LISTENERS"),
     ("ksqlDB", "KSQL_BOOTSTRAP_ KSQL_CONFIG_DIR KSQL_KSQL_ KSQL_LISTENERS"),
 ];
 /// Likewise, for products whose place the console can take.
@@ -31,18 +29,17 @@ const USER_INTERFACES: [(&str, &str); 8] = [
     ("Redpanda Console", "KAFKA_BROKERS CONSOLE_CONFIG_FILE CONFIG_FILEPATH"),
 ];
 /// Products that have versions which connect to ZooKeeper, as a broker does.
-const ZOOKEEPER_CLIENTS: [&str; 6] = [
-    "CMAK or EFAK",
-    "Confluent's REST Proxy",
-    "Control Center",
-    "Kafdrop",
-    "Lenses",
-    "Schema Registry",
-];
+const ZOOKEEPER_CLIENTS: [&str; 5] =
+    ["CMAK or EFAK", "Confluent's REST Proxy", "Control Center", "Kafdrop", "Lenses"];
 const LOG_VARIABLES: [&str; 2] = ["KAFKA_LOG_DIRS", "KAFKA_CFG_LOG_DIRS"];
 
+/// Whether a variable names log directories, which only a broker has.
+pub(super) fn has_logs(environment: &Environment<'_>) -> bool {
+    LOG_VARIABLES.iter().any(|name| environment.get(name).is_some())
+}
+
 pub(super) fn refuse(environment: &Environment<'_>) -> Result<()> {
-    let has_logs = LOG_VARIABLES.iter().any(|name| environment.get(name).is_some());
+    let has_logs = has_logs(environment);
     let has_zookeeper = environment.get("KAFKA_ZOOKEEPER_CONNECT").is_some();
     let console = format!("keep its image, or set {BOOTSTRAP_VARIABLE} for Klamm's console");
     for (products, advice) in

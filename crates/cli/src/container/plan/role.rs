@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 
 use super::environment::Environment;
-use super::{console, kafka_ui, other_products, zookeeper};
+use super::{console, kafka_ui, other_products, registry, zookeeper};
 
 /// Variables that only a node has, after `KAFKA_` or `KAFKA_CFG_`.
 const NODE_VARIABLES: [&str; 7] = [
@@ -21,6 +21,7 @@ pub(super) enum Role {
     Node,
     ZooKeeper,
     Worker,
+    Registry,
     Console,
 }
 
@@ -30,9 +31,13 @@ impl Role {
             Some("kafka") => return Ok(Self::Node),
             Some("zookeeper") => return Ok(Self::ZooKeeper),
             Some("connect") => return Ok(Self::Worker),
+            Some("schema-registry") => return Ok(Self::Registry),
             Some("console") => return Ok(Self::Console),
             Some(other) => {
-                bail!("KLAMM_ROLE is kafka, zookeeper, connect or console, not `{other}`")
+                bail!(
+                    "KLAMM_ROLE is kafka, zookeeper, connect, schema-registry or console, not \
+                     `{other}`"
+                )
             }
             None => {}
         }
@@ -50,6 +55,9 @@ impl Role {
                 return Ok(Self::Console);
             }
             other_products::refuse(environment)?;
+            if registry::is_configured(environment) && !other_products::has_logs(environment) {
+                return Ok(Self::Registry);
+            }
         }
         let other = match is_zookeeper {
             true => Self::ZooKeeper,

@@ -55,9 +55,8 @@ fn describe(variables: &str, files: &[(&str, &str)]) -> String {
     let (role, properties) = match &plan.server {
         Server::Node(node) => ("node", Vec::from_iter(node.properties.clone())),
         Server::ZooKeeper => ("zookeeper", Vec::new()),
-        Server::Worker(map) => {
-            ("worker", map.iter().map(|it| (it.0.into(), it.1.into())).collect())
-        }
+        Server::Worker(map) => ("worker", Vec::from_iter((**map).clone())),
+        Server::Registry(map) => ("registry", Vec::from_iter((**map).clone())),
         Server::Console(plan) => {
             let mut lines = vec![("arguments".to_owned(), plan.arguments().join(" "))];
             lines.extend(plan.files.iter().map(|it| ((*it.0).to_owned(), it.1.reveal().clone())));
@@ -115,7 +114,6 @@ fn the_variables_decide_the_role() {
 #[test]
 fn the_variables_of_another_product_start_no_broker() {
     for (variable, product) in [
-        ("SCHEMA_REGISTRY_KAFKASTORE_BOOTSTRAP_SERVERS", "Schema Registry"),
         ("KSQL_BOOTSTRAP_SERVERS", "ksqlDB"),
         ("KAFKA_REST_BOOTSTRAP_SERVERS", "Confluent's REST Proxy"),
         ("CONTROL_CENTER_BOOTSTRAP_SERVERS", "Control Center"),
@@ -135,6 +133,18 @@ fn the_variables_of_another_product_start_no_broker() {
         check(&format!("{variable}=a:1 KLAMM_ROLE=kafka"), "role=node");
     }
     check("SCHEMA_REGISTRY_URL=a AKHQ_SERVICE_HOST=a AKHQ_PORT=tcp://a:1", "role=node");
+}
+
+#[test]
+fn the_variables_of_a_registry_select_it_and_its_service_links_do_not() {
+    let links = "SCHEMA_REGISTRY_PORT=tcp://a:8081 SCHEMA_REGISTRY_SERVICE_HOST=a";
+    check(links, "role=node");
+    let zookeeper = "SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL=z:2181 SCHEMA_REGISTRY_OPTS=-Da=b";
+    check(&format!("{links} {zookeeper}"), "role=registry\nkafkastore.connection.url=z:2181\nK");
+    check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1", "role=registry\nkafkastore.bootstrap.servers=a:1\n");
+    check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1 SCHEMA_REGISTRY_KAFKA_SASL_USERS=a", "error: ");
+    check("SCHEMA_REGISTRY_HOST_NAME=a KAFKA_NODE_ID=1", "role=node");
+    check("SCHEMA_REGISTRY_HOST_NAME=a CONNECT_BOOTSTRAP_SERVERS=a:1", "role=worker");
 }
 
 #[test]

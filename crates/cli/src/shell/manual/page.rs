@@ -8,7 +8,11 @@ use crate::shell::headings::HEADINGS;
 
 /// The name of the page of a command, such as `klamm-topics`.
 pub(super) fn name(command: &Command) -> String {
-    format!("{PROGRAM}-{}", command.words.join("-"))
+    let joined = command.words.join("-");
+    // `schema-registry start` must not overwrite the page of `schema-registry-start`.
+    let is_taken =
+        COMMANDS.iter().any(|other| other.words != command.words && other.words == [&*joined]);
+    format!("{PROGRAM}-{}", if is_taken { command.tool } else { &joined })
 }
 
 pub(super) fn of_program() -> String {

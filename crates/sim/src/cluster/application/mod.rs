@@ -15,6 +15,7 @@ mod input;
 mod model;
 mod profile;
 mod queue;
+mod registry;
 mod testbed;
 mod topology;
 
@@ -32,6 +33,7 @@ use topology::{OUTPUTS, PARTITION_COUNT};
 pub use counters::Counters as StreamsCounters;
 pub use host::Host;
 pub use queue::{Counters as QueueCounters, run_queue};
+pub use registry::{Counters as RegistryCounters, run_registry};
 pub use testbed::{Testbed, run_testbed};
 
 /// The longest time without faults until the application has caught up.

@@ -8,6 +8,8 @@ use client::admin::{ConfigOp, ConfigResource, NewTopic};
 use client::{
     Admin, Consumer, ConsumerRecord, Producer, Properties, ShareConsumer, TopicPartition,
 };
+use std::net::Ipv4Addr;
+use std::sync::Arc;
 use std::time::Duration;
 use streams::{BoxError, Streams};
 use tokio::time::{sleep, timeout};
@@ -99,9 +101,11 @@ impl Testbed<'_> {
         self.admin()?.incremental_alter_configs(&changes).await.into_values().collect()
     }
 
-    /// A further client, with connections and metadata of its own.
-    pub fn client(&self, name: &'static str) -> client::Cluster {
-        library::cluster(&self.cluster.parts, name, &self.cluster.parts.random(name))
+    /// A further client, which bootstraps from one broker.
+    pub fn client_of(&self, server: &str) -> client::Result<client::Cluster> {
+        let parts = self.cluster.parts.clone();
+        let transport = Arc::new(parts.network.node("reader", Ipv4Addr::new(10, 0, 3, 1).into()));
+        client::Cluster::builder(server).environment(transport, move || parts.wall_ms(), 0).build()
     }
 
     pub fn admin(&self) -> client::Result<Admin> {

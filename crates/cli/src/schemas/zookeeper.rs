@@ -1,0 +1,69 @@
+//! Finds the brokers for an old configuration, which has only ZooKeeper's address in
+//! `kafkastore.connection.url`.
+
+use std::time::{Duration, Instant};
+
+use anyhow::{Result, ensure};
+use security::ConfigMap;
+use serde_json::Value;
+use zookeeper_shell::Registry;
+
+use super::registry::SERVERS_KEY;
+
+const TIMEOUT: Duration = Duration::from_secs(120);
+const BACKOFF: Duration = Duration::from_millis(250);
+
+/// Sets the brokers, unless they are set. Blocks until one is registered.
+pub(super) fn find_brokers(properties: &mut ConfigMap) -> Result<()> {
+    let get = |key| properties.get(key).map(str::trim).filter(|value| !value.is_empty());
+    let (None, Some(url)) = (get(SERVERS_KEY), get("kafkastore.connection.url")) else {
+        return Ok(());
+    };
+    tracing::info!("looking for the brokers in ZooKeeper at {url}");
+    let protocol = get("kafkastore.security.protocol").unwrap_or("PLAINTEXT");
+    let (zookeeper, deadline) = (Registry::open(url)?, Instant::now() + TIMEOUT);
+    let servers = loop {
+        let brokers = zookeeper.is_connected().then(|| zookeeper.children("/brokers/ids").ok());
+        let brokers = brokers.flatten().unwrap_or_default();
+        let servers =
+            Vec::from_iter(brokers.iter().flat_map(|(_, data)| addresses(data, protocol)));
+        if !servers.is_empty() {
+            break servers.join(",");
+        }
+        ensure!(
+            Instant::now() < deadline,
+            "ZooKeeper at {url} has no broker with a {protocol} listener; set {SERVERS_KEY}"
+        );
+        std::thread::sleep(BACKOFF);
+    };
+    properties.set(SERVERS_KEY, servers);
+    Ok(())
+}
+
+/// The endpoints of a broker's znode that have this protocol.
+fn addresses(znode: &[u8], protocol: &str) -> Vec<String> {
+    let broker: Value = serde_json::from_slice(znode).unwrap_or_default();
+    let endpoints = broker["endpoints"].as_array().into_iter().flatten();
+    let endpoints = endpoints.filter_map(|endpoint| endpoint.as_str()?.split_once("://"));
+    let has_protocol = |name: &str| {
+        broker["listener_security_protocol_map"][name]
+            .as_str()
+            .unwrap_or(name)
+            .eq_ignore_ascii_case(protocol)
+    };
+    endpoints
+        .filter(|(name, _)| has_protocol(name))
+        .map(|(_, address)| address.to_owned())
+        .collect()
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn only_the_listeners_of_the_protocol_are_used() {
+        let znode = br#"{"listener_security_protocol_map":{"IN":"PLAINTEXT","OUT":"SSL"},
+            "endpoints":["IN://kafka:29092","OUT://localhost:9092","PLAINTEXT://[::1]:1"]}"#;
+        assert_eq!(super::addresses(znode, "PLAINTEXT"), ["kafka:29092", "[::1]:1"]);
+        assert!(super::addresses(b"", "PLAINTEXT").is_empty());
+    }
+}

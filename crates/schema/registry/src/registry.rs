@@ -1,0 +1,213 @@
+//! Executes requests: it brings the store up to date, evaluates the request, and appends its
+//! changes or says where to forward it.
+//!
+//! Invariants:
+//! - A request sees every change that was acknowledged before it, at any instance. Only if the
+//!   brokers do not respond, what the store has is served without that guarantee.
+//! - No subject, version or id is reported as missing unless the store is up to date.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::sync::lock;
+use tokio::sync::{Mutex, Semaphore};
+use tokio::time::{Instant, sleep, timeout, timeout_at};
+use tracing::warn;
+
+use crate::api::error::{
+    ApiError, ApiResult, OPERATION_NOT_PERMITTED, OPERATION_TIMEOUT, SCHEMA_NOT_FOUND,
+    SCHEMA_TOO_LARGE, STORE_ERROR, SUBJECT_NOT_FOUND, VERSION_NOT_FOUND,
+};
+use crate::api::{self, Outcome, Policy, Request};
+use crate::election::{Role, Standing};
+use crate::store::Store;
+use crate::topic::{RETRY_BACKOFF, Topic};
+use crate::writer::{WriteError, Writer};
+
+const MISSING: [u32; 3] = [SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND];
+/// The time after which a request is evaluated without the latest records.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
+/// Far below the default of `producer.id.expiration.ms`, which is a day.
+const RENEWAL_INTERVAL: Duration = Duration::from_secs(600);
+const CLAIM_BACKOFF: Duration = Duration::from_secs(1);
+/// Bounds the memory and the threads that parsing takes.
+const EVALUATION_COUNT_MAX: usize = 8;
+
+pub(crate) struct Registry {
+    pub(crate) topic: Topic,
+    pub(crate) standing: Arc<Standing>,
+    pub(crate) timeout: Duration,
+    policy: Arc<Policy>,
+    writer: Mutex<Writer>,
+    /// Until then, requests do not wait for brokers that have just failed to respond.
+    next_catch_up: std::sync::Mutex<Instant>,
+    /// None if requests are evaluated on their own task, as in a simulation.
+    evaluations: Option<Arc<Semaphore>>,
+}
+
+pub(crate) enum Executed {
+    Body(String),
+    /// The request has changes, and this instance is not the writer. None was appended.
+    NeedsWriter,
+}
+
+impl Registry {
+    pub(crate) fn new(
+        topic: Topic,
+        policy: Policy,
+        url: String,
+        timeout: Duration,
+        uses_threads: bool,
+    ) -> Self {
+        Self {
+            topic,
+            standing: Arc::new(Standing::new()),
+            next_catch_up: std::sync::Mutex::new(Instant::now()),
+            timeout,
+            policy: Arc::new(policy),
+            writer: Mutex::new(Writer::new(url)),
+            evaluations: uses_threads.then(|| Arc::new(Semaphore::new(EVALUATION_COUNT_MAX))),
+        }
+    }
+
+    pub(crate) async fn execute(
+        &self,
+        request: &Arc<Request>,
+        deadline: Instant,
+    ) -> ApiResult<Executed> {
+        let is_ambiguous =
+            request.is_by_id() && api::is_ambiguous(&self.topic.snapshot(), &self.policy, request);
+        let is_current = (!request.is_by_id() || is_ambiguous) && self.try_to_catch_up().await;
+        let (mut revision, mut outcome) = self.evaluate(request).await;
+        let is_missing = outcome.as_ref().is_err_and(|it| MISSING.contains(&it.code));
+        let may_be_elsewhere = is_ambiguous && self.topic.snapshot().contexts().len() > 1;
+        if (is_missing || may_be_elsewhere) && !is_current {
+            self.catch_up(deadline).await?;
+            (revision, outcome) = self.evaluate(request).await;
+            // The end offset of a former leader would hide a new id.
+            if outcome.is_err() && request.is_by_id() {
+                self.topic.follower.confirm_leaders().await;
+                self.catch_up(deadline).await?;
+                (revision, outcome) = self.evaluate(request).await;
+            }
+        }
+        let outcome = outcome?;
+        let role = *self.standing.role.borrow();
+        match role {
+            _ if outcome.changes.is_empty() => return Ok(Executed::Body(outcome.body)),
+            _ if self.topic.state.has_diverged() => return Err(store_error(WriteError::Diverged)),
+            Role::Excluded => {
+                let message =
+                    "This registry serves only reads while another product holds its group";
+                return Err(ApiError::new(OPERATION_NOT_PERMITTED, message));
+            }
+            Role::Follower => return Ok(Executed::NeedsWriter),
+            Role::Writer => {}
+        }
+        let written = timeout_at(deadline, self.write(request, revision, outcome)).await;
+        written.map_err(|_| {
+            ApiError::new(OPERATION_TIMEOUT, "The change has timed out; it may still take effect")
+        })?
+    }
+
+    /// Returns whether the store is up to date.
+    async fn try_to_catch_up(&self) -> bool {
+        if self.topic.state.has_diverged() || Instant::now() < *lock(&self.next_catch_up) {
+            return false;
+        }
+        let read = timeout(CATCH_UP_TIMEOUT, self.topic.follower.read_to_end()).await;
+        if read.is_err() {
+            *lock(&self.next_catch_up) = Instant::now() + CATCH_UP_TIMEOUT;
+        }
+        matches!(read, Ok(Ok(())))
+    }
+
+    /// Keeps the topic claimed while this instance is the writer. It never returns.
+    pub(crate) async fn maintain_claim(&self) {
+        let (mut role, mut claims) =
+            (self.standing.role.subscribe(), self.topic.state.claims.subscribe());
+        let mut is_due = false;
+        loop {
+            // The sender is part of this registry.
+            let _ = role.wait_for(|role| *role == Role::Writer).await;
+            if !self.standing.is_writer() {
+                sleep(RETRY_BACKOFF).await;
+                continue;
+            }
+            let claim = async {
+                let mut writer = self.writer.lock().await;
+                writer.ensure_claim(&self.topic).await?;
+                if is_due { writer.renew(&self.topic).await } else { Ok(()) }
+            };
+            match timeout(self.timeout, claim).await {
+                Ok(Ok(())) => is_due = timeout(RENEWAL_INTERVAL, claims.changed()).await.is_err(),
+                Ok(Err(WriteError::Diverged)) => std::future::pending().await,
+                Ok(Err(error)) => warn!("claim the topic: {error}"),
+                Err(_) => warn!("claim the topic: timed out"),
+            }
+            // Lets a deposed writer learn of its successor, instead of claiming the topic back.
+            sleep(CLAIM_BACKOFF).await;
+        }
+    }
+
+    /// `outcome` was evaluated at `revision`.
+    async fn write(
+        &self,
+        request: &Arc<Request>,
+        mut revision: u64,
+        mut outcome: Outcome,
+    ) -> ApiResult<Executed> {
+        let mut writer = self.writer.lock().await;
+        while self.standing.is_writer() {
+            let mut result = writer.ensure_claim(&self.topic).await;
+            if result.is_ok() {
+                if self.topic.snapshot().revision != revision {
+                    let evaluated = self.evaluate(request).await;
+                    (revision, outcome) = (evaluated.0, evaluated.1?);
+                }
+                result = writer.append(&self.topic, &outcome.changes).await;
+            } else if matches!(&result, Err(WriteError::Failed(error)) if error.is_retriable()) {
+                result = Err(WriteError::Fenced);
+            }
+            match result {
+                Ok(()) => return Ok(Executed::Body(outcome.body)),
+                Err(WriteError::Fenced) => sleep(RETRY_BACKOFF).await,
+                Err(error @ WriteError::TooLarge) => {
+                    return Err(ApiError::new(SCHEMA_TOO_LARGE, error));
+                }
+                Err(error) => return Err(store_error(error)),
+            }
+        }
+        Ok(Executed::NeedsWriter)
+    }
+
+    async fn catch_up(&self, deadline: Instant) -> ApiResult<()> {
+        if self.topic.state.has_diverged() {
+            return Err(store_error(WriteError::Diverged));
+        }
+        let read = timeout_at(deadline, self.topic.follower.read_to_end()).await;
+        read.map_err(|_| store_error("the brokers do not respond"))?.map_err(store_error)
+    }
+
+    /// Also returns the revision of the store that it has used.
+    async fn evaluate(&self, request: &Arc<Request>) -> (u64, ApiResult<Outcome>) {
+        let evaluate = |store: Store, policy: &Policy, request: &Request| {
+            (store.revision, api::handle(&store, policy, request))
+        };
+        let Some(evaluations) = self.evaluations.as_ref().filter(|_| request.is_expensive()) else {
+            return evaluate(self.topic.snapshot(), &self.policy, request);
+        };
+        let permit = Arc::clone(evaluations).acquire_owned().await;
+        let (store, policy, request) =
+            (self.topic.snapshot(), Arc::clone(&self.policy), Arc::clone(request));
+        let evaluated = tokio::task::spawn_blocking(move || {
+            let _permit = permit;
+            evaluate(store, &policy, &request)
+        });
+        evaluated.await.unwrap_or_else(|error| (0, Err(store_error(error))))
+    }
+}
+
+fn store_error(cause: impl std::fmt::Display) -> ApiError {
+    ApiError::new(STORE_ERROR, format!("Error in the backend data store: {cause}"))
+}

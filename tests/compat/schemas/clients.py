@@ -1,0 +1,27 @@
+"""Runs the three clients against one registry. Each checks its own results."""
+
+import shutil
+import subprocess
+
+from maven import CACHE
+from registry import HERE, Node, Registry, client_python
+from waiting import SECONDS_MAX
+
+
+def node_client():
+    folder = CACHE / "schemas-node"
+    shutil.copytree(HERE / "node", folder, dirs_exist_ok=True)
+    subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--silent"], cwd=folder, check=True)
+    return ["node", folder / "client.js"]
+
+
+def check(klamm, scratch, server):
+    commands = {
+        "confluent-kafka": [client_python(), HERE / "python_client.py"],
+        "franz-go": ["go", "run", "-C", HERE / "go", "-mod=readonly", "."],
+        "kafkajs": node_client(),
+    }
+    with Node(klamm, scratch, [server]) as node, Registry(node, "registry") as registry:
+        for name, command in commands.items():
+            subprocess.run([*command, registry.url], cwd=scratch, check=True, timeout=SECONDS_MAX)
+            print(f"{name} has evolved a schema in each format, on {server}")

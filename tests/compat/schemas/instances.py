@@ -1,0 +1,170 @@
+"""Several instances of a registry, under faults, beside a foreign one, and secured."""
+
+import json
+import os
+import random
+import signal
+import subprocess
+import threading
+import time
+from contextlib import ExitStack, suppress
+from http.client import HTTPException
+
+from confluent_kafka import Consumer, Producer
+
+from certificates import CA, pem
+from cluster import free_ports
+from registry import Node, Registry
+from waiting import SECONDS_MAX, expect, until
+
+
+def fixed(size):
+    return json.dumps({"type": "fixed", "name": "F", "size": size}, separators=(",", ":"))
+
+
+class Writers:
+    """Threads that register schemas at any instance, and remember what was acknowledged."""
+
+    def __init__(self, registries):
+        self.registries, self.acknowledged, self.stopping = registries, [], threading.Event()
+        self.threads = [threading.Thread(target=self.write, args=(random.Random(seed),)) for seed in range(6)]
+
+    def __enter__(self):
+        for thread in self.threads:
+            thread.start()
+        return self
+
+    def __exit__(self, *_):
+        self.stopping.set()
+        for thread in self.threads:
+            thread.join()
+
+    def write(self, choices):
+        while not self.stopping.wait(0.02):
+            subject, schema = f"s{choices.randrange(20)}", fixed(choices.randrange(100_000))
+            with suppress(OSError, HTTPException):
+                response = choices.choice(self.registries).register(subject, schema, seconds=1)
+                if "id" in response:
+                    self.acknowledged.append((subject, response["version"], response["id"], schema))
+
+    def wait_for_progress(self):
+        count = len(self.acknowledged) + 10
+        until("writes are acknowledged", lambda: len(self.acknowledged) > count, poll_seconds=0.02)
+
+
+def writer_among(registries):
+    """The instance whose last change of role made it the writer."""
+
+    def is_writer(registry):
+        log = registry.output.read_text().rpartition("Server started")[2]
+        return log.rfind("is the writer") > log.rfind("forwards changes")
+
+    return until("one is the writer", lambda: len(found := list(filter(is_writer, registries))) == 1 and found[0])
+
+
+def survive_faults(node, count):
+    choices, slowest = random.Random(0), 0
+    with ExitStack() as running:
+        level = {"schema.compatibility.level": "none"}
+        registries = [running.enter_context(Registry(node, f"registry-{it}", level)) for it in range(3)]
+        with Writers(registries) as writers:
+            for fault in range(count):
+                writers.wait_for_progress()
+                victim = writer_among(registries) if fault % 4 < 2 else choices.choice(registries)
+                is_kill, began = fault % 2 == 0, time.monotonic()
+                victim.kill() if is_kill else victim.child.send_signal(signal.SIGSTOP)
+                writers.wait_for_progress()
+                slowest = max(slowest, time.monotonic() - began)
+                victim.start() if is_kill else victim.child.send_signal(signal.SIGCONT)
+                until("it serves again", lambda it=victim: it.request("GET", "/") == {})
+        for registry in registries:
+            served = [(it["subject"], it["version"], it["id"], it["schema"]) for it in registry.request("GET", "/schemas")]
+            expect(f"{registry.name} has lost", set(writers.acknowledged) - set(served), set())
+            meanings = {(id_, schema) for _, _, id_, schema in served}
+            expect("ids and schemas", [len(set(column)) for column in zip(*meanings, strict=True)], [len(meanings)] * 2)
+    print(f"{len(writers.acknowledged)} schemas have survived {count} faults; the longest outage was {slowest:.1f} s")
+
+
+def resume_a_former_writer(node):
+    """It gets a request while it is paused, and misses a tombstone that compaction then removes."""
+    own = {"kafkastore.topic": "paused", "schema.registry.group.id": "paused"}
+    with Registry(node, "paused", own) as paused, Registry(node, "active", own) as active:
+        if writer_among([paused, active]) is active:
+            paused, active = active, paused
+        brief = "delete.retention.ms=1,segment.ms=100,min.cleanable.dirty.ratio=0,max.compaction.lag.ms=100"
+        servers = ("--bootstrap-server", node.addresses("PLAINTEXT"))
+        subprocess.run([node.klamm, "configs", *servers, "--alter", "--topic", "paused", "--add-config", brief], check=True)
+        expect("an id", paused.register("gone", '"int"')["id"], 1)
+        paused.child.send_signal(signal.SIGSTOP)
+        for level in ("NONE", "FULL"):
+            expect("a change", active.request("PUT", "/config", {"compatibility": level}), {"compatibility": level})
+        for query in ("", "?permanent=true"):
+            expect("a deletion", active.request("DELETE", f"/subjects/gone{query}"), [1])
+
+        def is_compacted():
+            active.request("PUT", "/mode", {"mode": "READWRITE"})
+            reading = ("--topic", "paused", "--partition", "0", "--offset", "earliest", "--timeout-ms", "500")
+            command = [node.klamm, "console-consumer", *servers, *reading, "--formatter-property", "print.key=true"]
+            keys = subprocess.run(command, capture_output=True, text=True).stdout
+            return "MODE" in keys and "gone" not in keys
+
+        until("the tombstone is removed", is_compacted)
+        paused.child.send_signal(signal.SIGCONT)
+        until("it has forgotten the subject", lambda: paused.request("GET", "/subjects") == [], 30)
+        expect("the next id", paused.register("new", '"long"')["id"], 2)
+        expect("the level", paused.request("GET", "/config"), {"compatibilityLevel": "FULL"})
+    print("a former writer repeats no change, and replays what compaction has overtaken")
+
+
+def take_over(node):
+    """A consumer stands for the foreign registry: any other protocol in the group excludes ours."""
+    servers = {"bootstrap.servers": node.addresses("PLAINTEXT")}
+    producer = Producer(servers)
+    value = {"subject": "old", "version": 3, "id": 41, "schema": '{"type": "int"}', "deleted": False}
+    producer.produce("foreign", key='{"keytype":"SCHEMA","subject":"old","version":3,"magic":1}', value=json.dumps(value))
+    producer.produce("foreign", key="garbage", value="")
+    producer.flush(SECONDS_MAX)
+    registry = Registry(node, "successor", {"kafkastore.topic": "foreign", "schema.registry.group.id": "foreign"})
+    registry.start()
+    expect("the exit code with retention", registry.wait(SECONDS_MAX), 1)
+    subprocess.run([node.klamm, *registry.last_words().rpartition("Run: klamm")[2].split()], check=True)
+
+    foreign = Consumer(servers | {"group.id": "foreign"})
+    foreign.subscribe(["foreign"])
+    until("the foreign member has joined", lambda: (foreign.poll(0.1), foreign.assignment())[1])
+    with registry:
+        expect("a known schema", registry.register("old", '"int"')["id"], 41)
+        expect("a change", registry.register("old", '"long"')["error_code"], 42205)
+        foreign.close()
+        expect("the next id", until("it accepts changes", lambda: registry.register("old", '"long"').get("id")), 42)
+        expect("the garbage is reported", "offset 1 of topic foreign" in registry.output.read_text(), True)
+    print("a foreign topic is refused without compaction, then read, then taken over")
+
+
+def forward_securely(node):
+    folder = node.scratch
+    (folder / "passwords").write_text("alice: secret,admin\nbob: secret,guest\n")
+    module = "org.eclipse.jetty.jaas.spi.PropertyFileLoginModule"
+    (folder / "jaas.conf").write_text(f'Props {{ {module} required file="{folder / "passwords"}"; }};')
+    (folder / "a.avsc").write_text('"int"')
+    basic = {"authentication.method": "BASIC", "authentication.realm": "Props", "authentication.roles": "admin"}
+    common = pem("node") | basic | {"kafkastore.topic": "secured", "schema.registry.group.id": "secured"}
+    options = f"-Djava.security.auth.login.config={folder / 'jaas.conf'}"
+    with ExitStack() as running:
+        for is_eligible in ("true", "false"):
+            url = f"https://localhost:{free_ports(1)}"
+            own = {"listeners": url, "leader.eligibility": is_eligible}
+            running.enter_context(Registry(node, f"secured-{is_eligible}", common | own, SCHEMA_REGISTRY_OPTS=options))
+        command = [node.klamm, "schemas", "register", "--url", url, "--ca-file", CA, "s", folder / "a.avsc"]
+        for user, expected in [("alice:wrong", "Unauthorized"), ("bob:secret", "Unauthorized"), ("alice:secret", "id 1")]:
+            done = subprocess.run(command, env=os.environ | {"KLAMM_SCHEMA_REGISTRY_USER": user}, capture_output=True, text=True)
+            expect(f"{user}: {done}", expected in done.stdout + done.stderr, True)
+    print("a change is forwarded over TLS with the credentials of its user")
+
+
+def check(klamm, scratch, count):
+    with Node(klamm, scratch, ["klamm"]) as node:
+        forward_securely(node)
+        take_over(node)
+        resume_a_former_writer(node)
+        survive_faults(node, int(count))
