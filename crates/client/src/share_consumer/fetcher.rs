@@ -151,7 +151,7 @@ impl Fetcher {
         if self.fetch_bytes_max > SHRUNK_BYTES_MIN {
             self.fetch_bytes_max = (self.fetch_bytes_max / SHRINK_FACTOR).max(SHRUNK_BYTES_MIN);
             let (node, size) = (self.node, self.fetch_bytes_max);
-            warn!("A share fetch from node {node} timed out, so the next ask for {size} bytes");
+            warn!("A share fetch from node {node} timed out; limiting fetches to {size} bytes");
         }
     }
 
