@@ -4,7 +4,7 @@ use std::fmt;
 
 use crate::{Format, Schema};
 
-/// The most incompatibilities that one comparison reports.
+/// The maximum number of incompatibilities reported per comparison.
 pub(crate) const REPORTED_COUNT_MAX: usize = 20;
 
 /// The rule that a new version of a subject must satisfy.

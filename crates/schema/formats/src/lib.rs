@@ -36,7 +36,7 @@ pub enum Format {
     Protobuf,
 }
 
-/// A schema that another one refers to, directly or not.
+/// A directly or transitively referenced schema.
 #[derive(Debug, Clone, Copy)]
 #[non_exhaustive]
 pub struct Dependency<'a> {

@@ -1,4 +1,4 @@
-//! The bounds on the stack and the time that one schema or one comparison may use.
+//! Stack and time limits per schema and per comparison.
 
 use crate::{Incompatibility, SchemaError};
 

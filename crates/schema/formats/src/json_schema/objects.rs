@@ -180,7 +180,7 @@ impl<'a> Prover<'a, '_> {
         values
     }
 
-    /// The subschemas that one subschema applies to a property.
+    /// The subschemas that apply to a property of this subschema.
     fn applicable(
         &mut self,
         schema: &'a Value,

@@ -110,7 +110,7 @@ impl Call<'_> {
     }
 
     /// A deserializer names a subject without its context. If the default context does not have the
-    /// id under that name, another one that does is preferred.
+    /// id under that name, a context that has it is preferred.
     fn find_id(&self, text: &str) -> ApiResult<(Context, i32, &StoredSchema)> {
         let id = text.parse().map_err(|_| not_found(text))?;
         let name = self.request.parameter("subject").unwrap_or_default();
