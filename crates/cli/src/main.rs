@@ -9,6 +9,7 @@ mod connect;
 mod console;
 mod container;
 mod failure;
+mod https;
 mod node_tools;
 mod platform;
 mod process;

@@ -130,6 +130,29 @@ connect:
   extraVolumes: []
   extraVolumeMounts: []
 
+# The schema registry. Its values have the same meaning as Connect's.
+registry:
+  enabled: false
+  replicas: 1
+  config: {}
+  user: registry
+  tlsSecret: ""
+  passwordSecret: ""
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 256Mi
+  podAnnotations: {}
+  podLabels: {}
+  nodeSelector: {}
+  tolerations: []
+  affinity: {}
+  extraEnv: []
+  extraVolumes: []
+  extraVolumeMounts: []
+
 # The web console. With SASL, people sign in with its token and their own Kafka credentials.
 console:
   enabled: false
@@ -180,7 +203,7 @@ external:
   loadBalancerClass: ""
   loadBalancerSourceRanges: []
 
-# Every node and worker serves metrics on port 9404.
+# Every node, worker and registry serves metrics on port 9404.
 metrics:
   # These two need the Prometheus Operator.
   podMonitor:
@@ -203,8 +226,9 @@ networkPolicy:
   # Peers that may reach the client port and the metrics port. An empty list admits all.
   clientsFrom: []
   metricsFrom: []
-  # Peers that may reach Connect and the console. An empty list stands for clientsFrom.
+  # Peers that may reach Connect, the registry and the console. An empty list stands for clientsFrom.
   connectFrom: []
+  registryFrom: []
   consoleFrom: []
 
 podDisruptionBudget:

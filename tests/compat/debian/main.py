@@ -60,6 +60,17 @@ def a_started_unit_is_ready(machine: Machine) -> None:
     expect("warnings", re.findall(".* (?:WARN|ERROR) .*", machine.sh("journalctl --unit klamm")), [])
 
 
+def the_registry_keeps_a_schema_across_a_restart(machine: Machine) -> None:
+    expect("systemd's warnings", machine.sh("systemd-analyze verify klamm-schema-registry.service"), "")
+    machine.sh("""
+        systemctl enable --now klamm-schema-registry
+        echo '"long"' >/root/id.avsc
+        klamm schemas register ids /root/id.avsc
+        systemctl restart klamm-schema-registry
+    """)
+    expect("the schema", machine.sh("klamm schemas get ids").strip(), '"long"')
+
+
 def a_node_is_not_restarted_outside_its_unit(machine: Machine) -> None:
     pid = machine.unit("MainPID")
     refusal = machine.sh("! runuser --user klamm klamm server restart")
@@ -151,6 +162,7 @@ def main(scratch: Path, package: Path) -> None:
         for check in [
             installation_starts_nothing,
             a_started_unit_is_ready,
+            the_registry_keeps_a_schema_across_a_restart,
             a_node_is_not_restarted_outside_its_unit,
             a_killed_node_is_restarted,
             an_upgrade_keeps_process_and_configuration,

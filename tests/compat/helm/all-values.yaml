@@ -20,6 +20,7 @@ tls: {existingSecret: tls, clientAuth: requested}
 sasl: {existingSecret: users}
 authorization: {enabled: true}
 connect: {enabled: true, tlsSecret: connect, passwordSecret: rest, config: {offset.flush.interval.ms: 10000000}, nodeSelector: {a: b}}
+registry: {enabled: true, tlsSecret: registry, passwordSecret: rest, config: {schema.compatibility.level: full}}
 console: {enabled: true, tlsSecret: console, tokenSecret: token, publicUrl: "https://kafka.example/ui", readOnly: true, noRecords: true}
 service: {annotations: {example.com/note: text}}
 external:

@@ -1,4 +1,4 @@
-"""Connect and the console, without security and with all of it."""
+"""Connect, the schema registry and the console, without security and with all of it."""
 
 import base64
 import json
@@ -13,6 +13,7 @@ from waiting import expect, until
 
 TOKEN = "a-token-of-sufficient-length"
 REST_PASSWORD = f" rest{AWKWARD}"
+AUTHORIZATION = "Basic " + base64.b64encode(f"admin:{REST_PASSWORD}".encode()).decode()
 # A connector's own producer must log in too.
 CONNECTOR = {"name": "lines", "config": {"connector.class": "FileStreamSource", "file": "/etc/passwd", "topic": "lines"}}
 
@@ -53,24 +54,31 @@ def without_security(release: Release) -> None:
 
 def secured(release: Release) -> None:
     authority = issue_certificate(release)["ca.crt"]
-    for name in ("connect", "console"):
+    for name in ("connect", "registry", "console"):
         domain = "test.svc.cluster.local"
         issue_certificate(release, client=(name, f"DNS:kafka-klamm-{name}.{domain},DNS:*.kafka-klamm-{name}-headless.{domain}"))
-    release.set_secret("users", USERS | {"connect": f"connect{AWKWARD}"})
+    release.set_secret("users", USERS | {name: name + AWKWARD for name in ("connect", "registry")})
     release.set_secret("web", {"password": REST_PASSWORD, "token": TOKEN})
     connect = {"replicas": 2, "tlsSecret": "connect", "passwordSecret": "web", "config": {"klamm.file.allowed.paths": "/etc"}}
     release.upgrade(SINGLE_NODE | {
         "tls": {"existingSecret": "tls", "clientAuth": "required"},
         "sasl": {"existingSecret": "users"},
         "connect": {"enabled": True} | connect,
+        "registry": {"enabled": True, "replicas": 2, "tlsSecret": "registry", "passwordSecret": "web"},
         "console": {"enabled": True, "tlsSecret": "console", "tokenSecret": "web"},
     })
     # One of the workers forwards its request to the other.
     for ordinal, expected in enumerate((201, 409)):
         worker = Site(release.pods[f"kafka-klamm-connect-{ordinal}"], authority)
         expect("Connect without a password", worker.request("/connectors")[0], 401)
-        worker.headers["Authorization"] = "Basic " + base64.b64encode(f"admin:{REST_PASSWORD}".encode()).decode()
+        worker.headers["Authorization"] = AUTHORIZATION
         until(f"status {expected}", lambda site=worker, it=expected: site.request("/connectors", CONNECTOR)[0] == it)
+    for ordinal, schema in enumerate(('"int"', '"long"')):
+        registry = Site(release.pods[f"kafka-klamm-registry-{ordinal}"], authority)
+        expect("the registry without a password", registry.request("/subjects")[0], 401)
+        registry.headers["Authorization"] = AUTHORIZATION
+        status, text = registry.request("/subjects/counts/versions", {"schema": schema})
+        expect(text, (status, json.loads(text).get("id")), (200, ordinal + 1))
     console = Site(release.pods["kafka-klamm-console-0"], authority)
     expect("a sign-in without a user", console.request("/api/session", {"token": TOKEN})[0], 401)
     status, text = console.request("/api/session", {"token": TOKEN, "credentials": {"user": "admin", "password": AWKWARD}})

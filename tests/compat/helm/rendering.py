@@ -32,6 +32,7 @@ REJECTED = [
     ("needs connect.passwordSecret", {"sasl": SASL, "connect": {"enabled": True}}),
     ("must not be sasl.nodeUser", {"sasl": SASL, "connect": {"enabled": True, "passwordSecret": "rest", "user": "klamm"}}),
     ("needs PLAIN or SCRAM", {"sasl": SASL | {"mechanisms": ["GSSAPI"]}, "console": {"enabled": True}}),
+    ("needs registry.passwordSecret", {"sasl": SASL, "registry": {"enabled": True}}),
     ("connect.config cannot set listeners", {"connect": {"enabled": True, "config": {"listeners": "http://:1"}}}),
     ("needs metrics.podMonitor", {"metrics": {"prometheusRule": {"enabled": True}}}),
     ("its own address", {"external": {"enabled": True, "host": "kafka.example"}}),
@@ -97,11 +98,11 @@ def check_all_values() -> None:
 
 
 def check_clients() -> None:
-    """Connect and the console are off by default, and have neither the credentials nor the network access of a node."""
+    """The clients are off by default, and have neither the credentials nor the network access of a node."""
     expect("default objects", [each for each in render({}) if "-con" in each["metadata"]["name"]], [])
     objects = render(YAML(typ="safe").load(ALL_VALUES))
     rules = find(objects, "NetworkPolicy", "klamm")["spec"]["ingress"]
-    for component, users in [("connect", {("users", "connect")}), ("console", set())]:
+    for component, users in [("connect", {("users", "connect")}), ("registry", {("users", "registry")}), ("console", set())]:
         template = find(objects, "StatefulSet", component)["spec"]["template"]
         keys = set()
         for volume in template["spec"]["volumes"]:

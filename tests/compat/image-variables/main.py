@@ -8,6 +8,7 @@ import sys
 import bad_input
 import console
 import families
+import registry
 import secured
 import several_brokers
 import start_scripts
@@ -18,6 +19,7 @@ CHECKS = [
     *families.CHECKS,
     *several_brokers.CHECKS,
     *console.CHECKS,
+    *registry.CHECKS,
     *secured.CHECKS,
     *start_scripts.CHECKS,
     *volumes.CHECKS,

@@ -29,3 +29,10 @@ pub(crate) use presence::{
 };
 pub(crate) use running::local_worker;
 pub(crate) use zookeepers::RunningZooKeeper;
+
+/// Reports to a unit with `Type=notify`. Does nothing without `NOTIFY_SOCKET`.
+pub(crate) fn notify_systemd(states: &[sd_notify::NotifyState<'_>]) {
+    if let Err(error) = sd_notify::notify(states) {
+        tracing::warn!("notify systemd: {error}");
+    }
+}

@@ -103,6 +103,16 @@ pub(crate) fn json_object(node: &RunningNode) -> Value {
     Value::Object(object)
 }
 
+/// Stops the processes of this name that run in `directory`. Returns whether there were any.
+pub(crate) fn stop_in_directory(name: &str, directory: &Path) -> Result<bool> {
+    let mut processes = find(name)?;
+    processes.retain(|process| process.working_directory().is_ok_and(|it| it == directory));
+    for process in &processes {
+        process.ask_to_stop().and_then(|()| process.wait(None))?;
+    }
+    Ok(!processes.is_empty())
+}
+
 impl RunningNode {
     /// The node that this process is; none if it is not, is another user's, or has ended.
     pub(crate) fn at(pid: Pid) -> Option<Self> {

@@ -7,6 +7,7 @@ use anyhow::{Context, Result};
 use client::Cluster;
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use schema_registry::{Defaults, Environment, RegistryConfig, RegistryServer};
+use sd_notify::NotifyState;
 use security::ConfigMap;
 use security::java_options::JavaOptions;
 use terminal::arguments::OptionSpec;
@@ -144,6 +145,7 @@ async fn serve(
     // Scripts wait for the words of Confluent's registry.
     tracing::info!("Server started, listening for requests... {ready}");
     presence.publish_started(server.url(), servers);
+    process::notify_systemd(&[NotifyState::Ready, NotifyState::Status(&ready)]);
     starter.map(|starter| starter.release(&ready)).transpose()?;
     let Err(signal) =
         signals.unless_caught(std::future::pending::<std::convert::Infallible>()).await;

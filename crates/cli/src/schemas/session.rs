@@ -29,7 +29,7 @@ pub(super) const USER: OptionSpec = OptionSpec::optional(
 /// The options of a command, followed by those that all commands have.
 macro_rules! options {
     ($($own:expr),*) => {{
-        use $crate::connect::connectors::{CA_FILE, TLS_CONFIG};
+        use $crate::https::{CA_FILE, TLS_CONFIG};
         use $crate::schemas::session::{URL, USER};
         &[$($own,)* URL, USER, CA_FILE, TLS_CONFIG, terminal::arguments::OptionSpec::HELP]
     }};
@@ -67,7 +67,7 @@ pub(super) fn run(
     };
     let url = setting(URL, "KLAMM_SCHEMA_REGISTRY_URL").unwrap_or_else(|| "127.0.0.1:8081".into());
     let url = if url.contains("://") { url } else { format!("http://{url}") };
-    let mut client = RestClient::new(crate::connect::connectors::tls_settings(&values)?);
+    let mut client = RestClient::new(crate::https::tls_settings(&values)?);
     if let Some(credentials) = setting(USER, "KLAMM_SCHEMA_REGISTRY_USER") {
         client = client.with_credentials(&Secret::new(credentials));
     }

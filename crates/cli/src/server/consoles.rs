@@ -71,12 +71,7 @@ pub(super) fn start_for_cluster(
 
 /// Stops the console of the test cluster in `directory`; returns whether there was one.
 pub(super) fn stop_for_cluster(directory: &Path) -> Result<bool> {
-    let mut consoles = running::find(CONSOLE_PROCESS_NAME)?;
-    consoles.retain(|console| console.working_directory().is_ok_and(|it| it == directory));
-    for console in &consoles {
-        console.ask_to_stop().and_then(|()| console.wait(None)).context("stop console")?;
-    }
-    Ok(!consoles.is_empty())
+    running::stop_in_directory(CONSOLE_PROCESS_NAME, directory).context("stop console")
 }
 
 impl NodeConsole {

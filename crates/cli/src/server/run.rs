@@ -28,7 +28,7 @@ use super::occupants::name_occupant;
 use super::start::{Prepared, Process};
 use crate::process::background::{self, Launch, Starter};
 use crate::process::presence::{PROCESS_NAME, Presence};
-use crate::process::{console_url, running};
+use crate::process::{self, console_url, running};
 
 const UNOPTIMIZED: &str = "this build is unoptimized and many times slower than a release build, \
     which `cargo install --locked --path crates/cli` installs";
@@ -139,7 +139,7 @@ impl Running<'_> {
         let line = ready_line(&node, &config, is_new);
         // The output may be closed or full; the node runs without it, as it does without its log.
         let _ = running::print_ready(getpid(), &format!("{line}\n"), out);
-        notify_systemd(&[NotifyState::Ready, NotifyState::Status(&line)]);
+        process::notify_systemd(&[NotifyState::Ready, NotifyState::Status(&line)]);
         let console =
             arguments.console_port.and_then(|port| self.start_console(&node, &config, port, out));
         if let Some(starter) = self.starter.take() {
@@ -175,7 +175,7 @@ impl Running<'_> {
         };
         drop(conditions);
         self.presence.publish_stopping();
-        notify_systemd(&[NotifyState::Stopping, NotifyState::Status("shutting down")]);
+        process::notify_systemd(&[NotifyState::Stopping, NotifyState::Status("shutting down")]);
         match &caught {
             Ok(signal) => tracing::info!("stopping on {}", signal.name()),
             Err(failure) => tracing::error!("{failure}; stopping"),
@@ -198,7 +198,7 @@ impl Running<'_> {
         let prepared = self.process.prepare(arguments, variables).await?;
         let Prepared { environment, config, directories, is_new } = prepared;
         self.presence.publish_configuration(&config);
-        notify_systemd(&[NotifyState::Status(
+        process::notify_systemd(&[NotifyState::Status(
             "waiting for the controller quorum and log recovery",
         )]);
         let config = Arc::new(config);
@@ -237,13 +237,6 @@ struct Started {
     config: Arc<BrokerConfig>,
     /// Whether its directories were formatted by this start.
     is_new: bool,
-}
-
-/// Reports to a unit with `Type=notify`. Does nothing without `NOTIFY_SOCKET`.
-fn notify_systemd(states: &[NotifyState<'_>]) {
-    if let Err(error) = sd_notify::notify(states) {
-        tracing::warn!("notify systemd: {error}");
-    }
 }
 
 /// The line that says which node is ready, where it listens, and where its data is.

@@ -32,6 +32,7 @@ const RENEWAL_INTERVAL: Duration = Duration::from_secs(600);
 const CLAIM_BACKOFF: Duration = Duration::from_secs(1);
 /// Bounds the memory and the threads that parsing takes.
 const EVALUATION_COUNT_MAX: usize = 8;
+const NO_RESPONSE: &str = "the brokers do not respond";
 
 pub(crate) struct Registry {
     pub(crate) topic: Topic,
@@ -78,17 +79,18 @@ impl Registry {
         let is_ambiguous =
             request.is_by_id() && api::is_ambiguous(&self.topic.snapshot(), &self.policy, request);
         let is_current = (!request.is_by_id() || is_ambiguous) && self.try_to_catch_up().await;
-        let (mut revision, mut outcome) = self.evaluate(request).await;
+        let (mut revision, mut outcome) = self.evaluate(request, deadline).await;
         let is_missing = outcome.as_ref().is_err_and(|it| MISSING.contains(&it.code));
         let may_be_elsewhere = is_ambiguous && self.topic.snapshot().contexts().len() > 1;
         if (is_missing || may_be_elsewhere) && !is_current {
             self.catch_up(deadline).await?;
-            (revision, outcome) = self.evaluate(request).await;
+            (revision, outcome) = self.evaluate(request, deadline).await;
             // The end offset of a former leader would hide a new id.
             if outcome.is_err() && request.is_by_id() {
-                self.topic.follower.confirm_leaders().await;
+                let confirmed = timeout_at(deadline, self.topic.follower.confirm_leaders()).await;
+                confirmed.map_err(|_| store_error(NO_RESPONSE))?;
                 self.catch_up(deadline).await?;
-                (revision, outcome) = self.evaluate(request).await;
+                (revision, outcome) = self.evaluate(request, deadline).await;
             }
         }
         let outcome = outcome?;
@@ -104,7 +106,7 @@ impl Registry {
             Role::Follower => return Ok(Executed::NeedsWriter),
             Role::Writer => {}
         }
-        let written = timeout_at(deadline, self.write(request, revision, outcome)).await;
+        let written = timeout_at(deadline, self.write(request, deadline, revision, outcome)).await;
         written.map_err(|_| {
             ApiError::new(OPERATION_TIMEOUT, "The change has timed out; it may still take effect")
         })?
@@ -154,21 +156,26 @@ impl Registry {
     async fn write(
         &self,
         request: &Arc<Request>,
+        deadline: Instant,
         mut revision: u64,
         mut outcome: Outcome,
     ) -> ApiResult<Executed> {
         let mut writer = self.writer.lock().await;
         while self.standing.is_writer() {
-            let mut result = writer.ensure_claim(&self.topic).await;
-            if result.is_ok() {
-                if self.topic.snapshot().revision != revision {
-                    let evaluated = self.evaluate(request).await;
-                    (revision, outcome) = (evaluated.0, evaluated.1?);
+            let result = match writer.ensure_claim(&self.topic).await {
+                Ok(()) => {
+                    if self.topic.snapshot().revision != revision {
+                        let evaluated = self.evaluate(request, deadline).await;
+                        (revision, outcome) = (evaluated.0, evaluated.1?);
+                    }
+                    writer.append(&self.topic, &outcome.changes).await
                 }
-                result = writer.append(&self.topic, &outcome.changes).await;
-            } else if matches!(&result, Err(WriteError::Failed(error)) if error.is_retriable()) {
-                result = Err(WriteError::Fenced);
-            }
+                Err(WriteError::Failed(error)) if error.is_retriable() => {
+                    sleep(RETRY_BACKOFF).await;
+                    continue;
+                }
+                Err(error) => Err(error),
+            };
             match result {
                 Ok(()) => return Ok(Executed::Body(outcome.body)),
                 Err(WriteError::Fenced) => sleep(RETRY_BACKOFF).await,
@@ -186,18 +193,20 @@ impl Registry {
             return Err(store_error(WriteError::Diverged));
         }
         let read = timeout_at(deadline, self.topic.follower.read_to_end()).await;
-        read.map_err(|_| store_error("the brokers do not respond"))?.map_err(store_error)
+        read.map_err(|_| store_error(NO_RESPONSE))?.map_err(store_error)
     }
 
     /// Also returns the revision of the store that it has used.
-    async fn evaluate(&self, request: &Arc<Request>) -> (u64, ApiResult<Outcome>) {
+    async fn evaluate(&self, request: &Arc<Request>, deadline: Instant) -> (u64, ApiResult<Outcome>) {
         let evaluate = |store: Store, policy: &Policy, request: &Request| {
             (store.revision, api::handle(&store, policy, request))
         };
         let Some(evaluations) = self.evaluations.as_ref().filter(|_| request.is_expensive()) else {
             return evaluate(self.topic.snapshot(), &self.policy, request);
         };
-        let permit = Arc::clone(evaluations).acquire_owned().await;
+        let Ok(permit) = timeout_at(deadline, Arc::clone(evaluations).acquire_owned()).await else {
+            return (0, Err(ApiError::new(OPERATION_TIMEOUT, "The registry is busy with other schemas")));
+        };
         let (store, policy, request) =
             (self.topic.snapshot(), Arc::clone(&self.policy), Arc::clone(request));
         let evaluated = tokio::task::spawn_blocking(move || {

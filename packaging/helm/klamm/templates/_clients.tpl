@@ -1,12 +1,12 @@
 {{/*
-Connect and the console, which are clients of the cluster. They get neither the key nor the password of the nodes.
+Connect, the schema registry and the console, which are clients of the cluster. They get neither the key nor the password of the nodes.
 Unless stated otherwise, these templates take root and component.
 */}}
 
 {{/* The enabled components, as a JSON array. Takes the root. After `--reuse-values`, the values of an older chart lack them. */}}
 {{- define "klamm.clients" -}}
 {{- $enabled := list }}
-{{- range list "connect" "console" }}
+{{- range list "connect" "registry" "console" }}
 {{- if (get $.Values . | default dict).enabled }}{{ $enabled = append $enabled . }}{{ end }}
 {{- end }}
 {{- toJson $enabled }}
@@ -14,12 +14,12 @@ Unless stated otherwise, these templates take root and component.
 
 {{/* Another name than the nodes', so that their Services, network policy and PodMonitor do not select these pods. */}}
 {{- define "klamm.clientSelector" -}}
-app.kubernetes.io/name: {{ include "klamm.name" .root | trunc 55 }}-{{ .component }}
+app.kubernetes.io/name: {{ include "klamm.name" .root | trunc (eq .component "registry" | ternary 54 55) }}-{{ .component }}
 app.kubernetes.io/instance: {{ .root.Release.Name | quote }}
 {{- end }}
 
 {{- define "klamm.clientPort" -}}
-{{ eq .component "connect" | ternary 8083 9080 }}
+{{ get (dict "connect" 8083 "registry" 8081 "console" 9080) .component }}
 {{- end }}
 
 {{/* The strongest of the mechanisms that take a password. Takes the values. */}}
@@ -59,18 +59,31 @@ connect.properties: |
   ssl.truststore.location=/run/klamm/connect-trusted.pem
 {{- end }}
 {{- else }}
-{{- $managed := merge (include "klamm.restConfig" $values | fromYaml) $client }}
-{{- range $key, $value := $security }}
-  {{- $_ := set $managed (print "producer." $key) $value }}
-  {{- $_ := set $managed (print "consumer." $key) $value }}
+{{- $managed := dict }}
+{{- $config := dict }}
+{{- if eq .component "connect" }}
+  {{- $managed = merge (include "klamm.connectConfig" $values | fromYaml) $client }}
+  {{- range $key, $value := $security }}
+    {{- $_ := set $managed (print "producer." $key) $value }}
+    {{- $_ := set $managed (print "consumer." $key) $value }}
+  {{- end }}
+  {{- $_ := set $config "klamm.file.allowed.paths" "none" }}
+  {{- range list "config" "offset" "status" }}
+    {{- $_ := set $config (print . ".storage.replication.factor") (min 3 $values.brokers.replicas) }}
+  {{- end }}
+{{- else }}
+  {{- $managed = include "klamm.registryConfig" $values | fromYaml }}
+  {{- range $key, $value := $client }}
+    {{- $_ := set $managed (print "kafkastore." $key) $value }}
+  {{- end }}
 {{- end }}
-{{- $config := dict "klamm.file.allowed.paths" "none" }}
-{{- range list "config" "offset" "status" }}
-  {{- $_ := set $config (print . ".storage.replication.factor") (min 3 $values.brokers.replicas) }}
+{{- $own := get $values .component }}
+{{- if $own.passwordSecret }}
+  {{- $_ := set $managed "klamm.rest.password.file" "/run/klamm/rest-users" }}
 {{- end }}
-{{- range $key, $value := $values.connect.config }}
-  {{- if or (hasKey $managed $key) (has $key (list "rest.advertised.host.name" "klamm.metrics.listener")) }}
-    {{- fail (printf "connect.config cannot set %s, which the chart derives from its other values" $key) }}
+{{- range $key, $value := $own.config }}
+  {{- if or (hasKey $managed $key) (has $key (list "rest.advertised.host.name" "host.name" "klamm.metrics.listener")) }}
+    {{- fail (printf "%s.config cannot set %s, which the chart derives from its other values" $.component $key) }}
   {{- end }}
   {{- $_ := set $config $key $value }}
 {{- end }}
@@ -79,14 +92,20 @@ worker.properties: | {{- include "klamm.properties" (merge $config $managed) | n
 {{- end }}
 
 {{/* Takes the values. */}}
-{{- define "klamm.restConfig" -}}
+{{- define "klamm.connectConfig" -}}
 listeners: http{{ if .tls.existingSecret }}s{{ end }}://:8083
 {{- if .tls.existingSecret }}
 listeners.https.ssl.keystore.location: /run/klamm/own.pem
 listeners.https.ssl.truststore.location: /run/klamm/own-trusted.pem
 {{- end }}
-{{- if .connect.passwordSecret }}
-klamm.rest.password.file: /run/klamm/rest-users
+{{- end }}
+
+{{/* Takes the values. */}}
+{{- define "klamm.registryConfig" -}}
+listeners: http{{ if .tls.existingSecret }}s{{ end }}://:8081
+{{- if .tls.existingSecret }}
+ssl.keystore.location: /run/klamm/own.pem
+ssl.truststore.location: /run/klamm/own-trusted.pem
 {{- end }}
 {{- end }}
 
@@ -118,19 +137,21 @@ klamm.rest.password.file: /run/klamm/rest-users
 {{/* The Secrets that a pod mounts below /etc/klamm, by directory. Each volume has only the keys that the pod needs. */}}
 {{- define "klamm.clientSecrets" -}}
 {{- $values := .root.Values }}
+{{- $own := get $values .component }}
 {{- $connect := $values.connect | default dict }}
 {{- if $values.tls.existingSecret }}
 cluster-tls: {{ include "klamm.certificates" (list $values.tls.existingSecret "tls.crt") }}
-own-tls: {{ include "klamm.certificates" (list (get $values .component).tlsSecret "tls.crt" "tls.key") }}
+own-tls: {{ include "klamm.certificates" (list $own.tlsSecret "tls.crt" "tls.key") }}
 {{- if and (eq .component "console") $connect.enabled }}
 connect-tls: {{ include "klamm.certificates" (list $connect.tlsSecret "tls.crt") }}
 {{- end }}
 {{- end }}
-{{- if and $connect.enabled $connect.passwordSecret }}
-rest: {secret: {secretName: {{ quote $connect.passwordSecret }}, items: [{key: password, path: password}]}}
+{{- $api := eq .component "console" | ternary $connect $own }}
+{{- if and $api.enabled $api.passwordSecret }}
+rest: {secret: {secretName: {{ quote $api.passwordSecret }}, items: [{key: password, path: password}]}}
 {{- end }}
-{{- if and (eq .component "connect") $values.sasl.existingSecret }}
-users: {secret: {secretName: {{ quote $values.sasl.existingSecret }}, items: [{key: {{ quote $connect.user }}, path: {{ quote $connect.user }}}]}}
+{{- if and (ne .component "console") $values.sasl.existingSecret }}
+users: {secret: {secretName: {{ quote $values.sasl.existingSecret }}, items: [{key: {{ quote $own.user }}, path: {{ quote $own.user }}}]}}
 {{- end }}
 {{- if and (eq .component "console") $values.console.tokenSecret }}
 token: {secret: {secretName: {{ quote $values.console.tokenSecret }}, items: [{key: token, path: token}]}}
@@ -148,14 +169,14 @@ token: {secret: {secretName: {{ quote $values.console.tokenSecret }}, items: [{k
 {{- define "klamm.clientContainer" -}}
 {{- $values := .root.Values }}
 {{- $own := get $values .component }}
-{{- $isConnect := eq .component "connect" -}}
+{{- $isConsole := eq .component "console" -}}
 name: {{ .component }}
 image: {{ include "klamm.image" .root | quote }}
 imagePullPolicy: {{ $values.image.pullPolicy }}
 command:
   - bash
   - /etc/klamm/chart/start.sh
-  {{- if not $isConnect }}
+  {{- if $isConsole }}
   {{- include "klamm.consoleOptions" .root | nindent 2 }}
   {{- end }}
 terminationMessagePolicy: FallbackToLogsOnError
@@ -168,9 +189,9 @@ env:
     value: {{ .component }}
   - name: KLAMM_LOG
     value: {{ quote $values.logLevel }}
-  {{- if $isConnect }}
+  {{- if not $isConsole }}
   - name: POD_DOMAIN
-    value: {{ include "klamm.fullname" .root }}-connect-headless.{{ .root.Release.Namespace }}.svc.{{ $values.clusterDomain }}
+    value: {{ include "klamm.fullname" .root }}-{{ .component }}-headless.{{ .root.Release.Namespace }}.svc.{{ $values.clusterDomain }}
   {{- if $values.sasl.existingSecret }}
   - name: SASL_USER
     value: {{ quote $own.user }}
@@ -183,7 +204,7 @@ env:
   {{- end }}
 ports:
   - {name: http, containerPort: {{ include "klamm.clientPort" . }}}
-{{- if $isConnect }}
+{{- if not $isConsole }}
   - {name: metrics, containerPort: 9404}
 {{- /* Unlike /health of the REST API, these do not fail when the brokers do. */}}
 {{- range $probe, $path := dict "startupProbe" "/health" "livenessProbe" "/health" "readinessProbe" "/ready" }}

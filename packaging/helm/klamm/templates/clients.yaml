@@ -1,4 +1,4 @@
-{{- /* Connect and the console. Workers forward requests to each other, so they need the names of a StatefulSet for their certificate. */}}
+{{- /* Connect, the registry and the console. Instances forward requests, so their certificate needs the names of a StatefulSet. */}}
 {{- range $component := include "klamm.clients" . | fromJsonArray }}
 {{- $values := $.Values }}
 {{- $own := get $values $component }}
@@ -38,7 +38,7 @@ kind: StatefulSet
 {{ $metadata }}
 spec:
   {{- /* The console keeps its sessions in memory. */}}
-  replicas: {{ eq $component "connect" | ternary $own.replicas 1 }}
+  replicas: {{ eq $component "console" | ternary 1 $own.replicas }}
   serviceName: {{ $name }}-headless
   podManagementPolicy: Parallel
   updateStrategy:
@@ -86,7 +86,7 @@ spec:
       {{- with get $values.networkPolicy (print $component "From") | default $values.networkPolicy.clientsFrom }}
       from: {{- toYaml . | nindent 8 }}
       {{- end }}
-    {{- if eq $component "connect" }}
+    {{- if ne $component "console" }}
     - ports: [{port: {{ $port }}}]
       from: {{- include "klamm.clientPeers" $ | nindent 8 }}
     - ports: [{port: 9404}]
@@ -95,7 +95,7 @@ spec:
       {{- end }}
     {{- end }}
 {{- end }}
-{{- if and (eq $component "connect") $values.metrics.podMonitor.enabled }}
+{{- if and (ne $component "console") $values.metrics.podMonitor.enabled }}
 ---
 apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor

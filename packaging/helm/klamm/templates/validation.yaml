@@ -34,11 +34,11 @@
     {{- fail (printf "%s.tlsSecret must not be the Secret of the nodes, whose key would let it act as one" $component) }}
   {{- else if and $values.sasl.existingSecret (not (include "klamm.passwordMechanism" $values)) }}
     {{- fail (printf "%s needs PLAIN or SCRAM in sasl.mechanisms" $component) }}
-  {{- else if ne $component "connect" }}
+  {{- else if eq $component "console" }}
   {{- else if and (or $values.sasl.existingSecret $values.tls.existingSecret) (not $own.passwordSecret) }}
-    {{- fail "a secured cluster needs connect.passwordSecret, or anyone could use the workers' access to it" }}
+    {{- fail (printf "a secured cluster needs %s.passwordSecret, or anyone could use its access to the brokers" $component) }}
   {{- else if and $values.sasl.existingSecret (eq $own.user $values.sasl.nodeUser) }}
-    {{- fail "connect.user must not be sasl.nodeUser" }}
+    {{- fail (printf "%s.user must not be sasl.nodeUser" $component) }}
   {{- end }}
 {{- end }}
 {{- if .external.enabled }}

@@ -6,5 +6,3 @@ pub(crate) mod offsets;
 mod session;
 pub(crate) mod snapshot;
 pub(crate) mod status;
-
-pub(crate) use session::{CA_FILE, TLS_CONFIG, tls_settings};

@@ -6,7 +6,6 @@ use std::{env, io, thread};
 
 use anyhow::{Context, Result, bail};
 use connect::{DEFAULT_URL, Method, RestClient, RestRequest, StatusCode, path_segment};
-use security::ConfigMap;
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::{OptionSpec, Values};
@@ -15,6 +14,7 @@ use terminal::json_line::Object;
 use terminal::output::{Format, Output};
 
 use crate::connect::endpoint;
+use crate::https::tls_settings;
 use crate::process::Control;
 
 pub(super) const URL: OptionSpec = OptionSpec::optional(
@@ -28,13 +28,6 @@ pub(super) const USER: OptionSpec = OptionSpec::optional(
     "Credentials for basic authentication. Default: $KLAMM_CONNECT_USER, which other users of \
      this machine cannot see.",
 );
-pub(crate) const CA_FILE: OptionSpec =
-    OptionSpec::optional("ca-file", "FILE", "The certificates to trust for HTTPS, in PEM format.");
-pub(crate) const TLS_CONFIG: OptionSpec = OptionSpec::optional(
-    "command-config",
-    "FILE",
-    "A properties file with ssl.* keys for HTTPS, such as a client's key store.",
-);
 pub(super) const JSON: OptionSpec = OptionSpec::flag("json", "The same as --output json.");
 
 const NOT_FOUND: u8 = 3;
@@ -44,7 +37,8 @@ pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 /// The options of a command, followed by those that all commands have.
 macro_rules! options {
     ($($own:expr),*) => {{
-        use $crate::connect::connectors::session::{CA_FILE, JSON, TLS_CONFIG, URL, USER};
+        use $crate::connect::connectors::session::{JSON, URL, USER};
+        use $crate::https::{CA_FILE, TLS_CONFIG};
         &[$($own,)* URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
     }};
 }
@@ -84,16 +78,6 @@ pub(super) fn run(
         }
         result => result,
     }
-}
-
-/// The `ssl.*` keys of `--command-config` and `--ca-file`.
-pub(crate) fn tls_settings(values: &Values) -> Result<ConfigMap> {
-    let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
-    let mut tls = tls.transpose()?.unwrap_or_default();
-    if let Some(file) = values.last(CA_FILE.long) {
-        tls.set("ssl.truststore.location", file);
-    }
-    Ok(tls)
 }
 
 pub(super) fn connector_path(name: &str, suffix: &str) -> String {

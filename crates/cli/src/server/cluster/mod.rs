@@ -23,6 +23,7 @@ mod create;
 mod directory;
 mod plan;
 mod properties;
+mod registry;
 mod start;
 mod status;
 mod stop;

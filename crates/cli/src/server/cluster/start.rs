@@ -14,6 +14,7 @@ use terminal::words::quote;
 use super::create::EXAMPLE_USER;
 use super::directory::{ClusterDirectory, ClusterNode, Running, lock};
 use super::plan::{NODES, PORT, Plan, SECURE};
+use super::registry::{self, REGISTRY, REGISTRY_PORT};
 use super::{DATA, directory_of, node_id, status};
 use crate::failure::message;
 use crate::process::Control;
@@ -28,7 +29,7 @@ pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \
             is a background process with its own directory, and up to three are also controllers. \
             With an ID, starts only that node.",
-    options: &[NODES, SECURE, PORT, DATA, CONSOLE, CONSOLE_PORT, OptionSpec::HELP],
+    options: &[NODES, SECURE, PORT, DATA, CONSOLE, CONSOLE_PORT, REGISTRY, REGISTRY_PORT, OptionSpec::HELP],
     operand: "[ID]",
 };
 
@@ -44,6 +45,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let id = id.as_deref().map(node_id).transpose()?;
     let plan = Plan::of(&values)?;
     let console_port = consoles::requested_port(&values)?;
+    let registry_port = registry::requested_port(&values)?;
     let found = match id {
         Some(_) => Some(ClusterDirectory::open(path)?),
         None => ClusterDirectory::find(path)?,
@@ -66,6 +68,10 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     out.table(&status::table(&cluster, &running))?;
     if id.is_none() {
         out.heading(&next_commands(&cluster, &running, &values)?)?;
+    }
+    if let Some(port) = registry_port {
+        let line = registry::start(&cluster, &bootstrap_servers(&cluster, &running), port)?;
+        out.heading(&format!("\n{line}"))?;
     }
     if let Some(port) = console_port {
         start_console(&cluster, &running, port, out)?;

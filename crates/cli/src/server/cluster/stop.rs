@@ -9,7 +9,7 @@ use terminal::call::Call;
 use terminal::output::Output;
 
 use super::directory::ClusterDirectory;
-use super::{DATA, directory_of, node_id};
+use super::{DATA, directory_of, node_id, registry};
 use crate::process::control::{Control, TIMEOUT_SECONDS};
 use crate::server::consoles;
 use crate::server::stop::{deadline, stop_nodes, wait};
@@ -42,9 +42,15 @@ pub(crate) fn stop(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let mut running = cluster.running()?;
     running.retain(|node, _| id.is_none_or(|id| *node == id));
     let processes: Vec<_> = running.into_values().collect();
-    if id.is_none() && consoles::stop_for_cluster(&cluster.path)? {
-        out.heading("the console has stopped")?;
-        if processes.is_empty() {
+    if id.is_none() {
+        let stopped = [
+            consoles::stop_for_cluster(&cluster.path)?.then_some("console"),
+            registry::stop(&cluster)?.then_some("schema registry"),
+        ];
+        for name in stopped.iter().flatten() {
+            out.heading(&format!("the {name} has stopped"))?;
+        }
+        if processes.is_empty() && stopped.iter().any(Option::is_some) {
             return Ok(ExitCode::SUCCESS);
         }
     }

@@ -1,5 +1,5 @@
 #!/bin/bash
-# The command of a Connect worker or the console: converts the mounted Secrets to files in $run, which is in memory.
+# The command of a Connect worker, a schema registry or the console: converts the mounted Secrets to files in $run, which is in memory.
 # The variables come from templates/_clients.tpl. No password appears in a command line or a message.
 set -euo pipefail
 # Process 1 ignores a signal that has no handler.
@@ -39,16 +39,17 @@ password() {
     printf %s "$text"
 }
 
+# Takes the key of the advertised host, and the prefixes of the clients that log in.
 worker_properties() {
     cat "$secrets/chart/worker.properties" && echo
-    echo "rest.advertised.host.name=$POD_NAME.$POD_DOMAIN"
+    echo "$1=$POD_NAME.$POD_DOMAIN"
     echo "klamm.metrics.listener=$any_address:9404"
     [[ -v SASL_USER ]] || return 0
     local escaped login prefix
-    escaped=$(password "$secrets/users/$SASL_USER" connect.user)
+    escaped=$(password "$secrets/users/$SASL_USER" "$COMPONENT.user")
     escaped=${escaped//\\/\\\\}
     login="$LOGIN_MODULE required username=\"$SASL_USER\" password=\"${escaped//\"/\\\"}\";"
-    for prefix in "" producer. consumer.; do
+    for prefix in "${@:2}"; do
         echo "${prefix}sasl.jaas.config=${login//\\/\\\\}"
     done
 }
@@ -61,7 +62,7 @@ if [[ -d $secrets/own-tls ]]; then
     while sleep 10; do write_stores || true; done &
 fi
 rest_password=
-[[ ! -d $secrets/rest ]] || rest_password=$(password "$secrets/rest/password" connect.passwordSecret)
+[[ ! -d $secrets/rest ]] || rest_password=$(password "$secrets/rest/password" "${COMPONENT/console/connect}.passwordSecret")
 
 if [[ $COMPONENT == console ]]; then
     [[ ! $rest_password ]] || export KLAMM_CONNECT_USER=admin:$rest_password
@@ -69,5 +70,9 @@ if [[ $COMPONENT == console ]]; then
 fi
 escaped=${rest_password//\\/\\\\}
 [[ ! $rest_password ]] || echo "admin=${escaped// /\\ }" >"$run/rest-users"
-worker_properties >"$run/worker.properties"
+if [[ $COMPONENT == registry ]]; then
+    worker_properties host.name kafkastore. >"$run/worker.properties"
+    exec klamm schema-registry-start "$run/worker.properties"
+fi
+worker_properties rest.advertised.host.name "" producer. consumer. >"$run/worker.properties"
 exec klamm connect start "$run/worker.properties"

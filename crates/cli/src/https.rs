@@ -1,0 +1,23 @@
+//! The TLS options of the commands that use a REST API.
+
+use anyhow::Result;
+use security::ConfigMap;
+use terminal::arguments::{OptionSpec, Values};
+
+pub(crate) const CA_FILE: OptionSpec =
+    OptionSpec::optional("ca-file", "FILE", "The certificates to trust for HTTPS, in PEM format.");
+pub(crate) const TLS_CONFIG: OptionSpec = OptionSpec::optional(
+    "command-config",
+    "FILE",
+    "A properties file with ssl.* keys for HTTPS, such as a client's key store.",
+);
+
+/// The `ssl.*` keys of `--command-config` and `--ca-file`.
+pub(crate) fn tls_settings(values: &Values) -> Result<ConfigMap> {
+    let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
+    let mut tls = tls.transpose()?.unwrap_or_default();
+    if let Some(file) = values.last(CA_FILE.long) {
+        tls.set("ssl.truststore.location", file);
+    }
+    Ok(tls)
+}

@@ -1,0 +1,68 @@
+//! The schema registry of a test cluster. It is recognised by its working directory.
+
+use std::ffi::OsString;
+
+use anyhow::{Context, Result, anyhow};
+use terminal::arguments::{OptionSpec, Values};
+
+use super::directory::ClusterDirectory;
+use crate::process::background::{Launch, Started};
+use crate::process::{REGISTRY_PROCESS_NAME, running};
+use crate::server::credentials::User;
+
+pub(super) const REGISTRY: OptionSpec =
+    OptionSpec::flag("schema-registry", "Also start a schema registry, and print its address.");
+pub(super) const REGISTRY_PORT: OptionSpec = OptionSpec::optional(
+    "schema-registry-port",
+    "PORT",
+    "Like --schema-registry, on this port of 127.0.0.1 instead of 8081.",
+);
+
+/// The port of the registry, if the options ask for one.
+pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
+    let port = values.number(REGISTRY_PORT.long).map_err(anyhow::Error::msg)?;
+    Ok(port.or_else(|| values.has(REGISTRY.long).then_some(8081)))
+}
+
+/// Starts the registry, or restarts it with the current brokers. Returns the line with its URL.
+pub(super) fn start(cluster: &ClusterDirectory, servers: &str, port: u16) -> Result<String> {
+    stop(cluster)?;
+    let port = port.to_string();
+    let words =
+        ["klamm", "schema-registry", "start", "--bootstrap-server", servers, "--port", &port];
+    let overrides = login(cluster)?.into_iter().flat_map(|it| ["--override".into(), it.into()]);
+    let launch = Launch {
+        kind: "registry",
+        program: std::env::current_exe().context("find program")?,
+        arguments: words.into_iter().map(OsString::from).chain(overrides).collect(),
+        variables: None,
+        directory: cluster.path.clone(),
+        log_file: cluster.path.join("schema-registry.out"),
+    };
+    let Started { outcome, complaint, .. } = launch.begin()?.finish()?;
+    outcome.map(|line| line.trim_end().to_owned()).map_err(|status| {
+        let reason = String::from_utf8_lossy(&complaint);
+        anyhow!("the schema registry has not started ({status}): {}", reason.trim_end())
+    })
+}
+
+/// Returns whether there was a registry.
+pub(super) fn stop(cluster: &ClusterDirectory) -> Result<bool> {
+    running::stop_in_directory(REGISTRY_PROCESS_NAME, &cluster.path).context("stop registry")
+}
+
+/// The properties of a secured cluster. They refer to the admin's client file, so that no password
+/// is in the command line.
+fn login(cluster: &ClusterDirectory) -> Result<Vec<String>> {
+    if !cluster.is_secure() {
+        return Ok(Vec::new());
+    }
+    let name = User::admin().client_file("".as_ref());
+    let keys = tools::cluster::file(&cluster.path.join(&name).to_string_lossy())?.into_keys();
+    let provider = [
+        "config.providers=file",
+        "config.providers.file.class=org.apache.kafka.common.config.provider.FileConfigProvider",
+    ];
+    let references = keys.map(|key| format!("kafkastore.{key}=${{file:{}:{key}}}", name.display()));
+    Ok(provider.into_iter().map(str::to_owned).chain(references).collect())
+}
