@@ -103,7 +103,8 @@ impl StreamsHeartbeats {
             owned: Tasks::default(),
             offered: None,
             assigned: Tasks::default(),
-            endpoint_epoch: 0,
+            // Kafka's coordinator starts at 0, and sends the hosts only if the epochs differ.
+            endpoint_epoch: -1,
             hosts: Default::default(),
             statuses: Vec::new(),
             sources_missing_since: None,

@@ -7,7 +7,7 @@ use proptest::prelude::*;
 use protocol::ErrorCode;
 use protocol::generated::StreamsGroupHeartbeatRequest;
 use protocol::generated::streams_group_heartbeat_request::{
-    KeyValue, Subtopology, TaskIds, TopicInfo, Topology,
+    CopartitionGroup, KeyValue, Subtopology, TaskIds, TopicInfo, Topology,
 };
 use protocol::streams_status::{
     MISSING_INTERNAL_TOPICS, MISSING_SOURCE_TOPICS, SHUTDOWN_APPLICATION,
@@ -162,6 +162,73 @@ fn tasks_are_assigned_once_all_topics_exist() {
     assert_eq!(group.members["a"].active, [0; 0]);
     group.harness.coordinator.on_topics_changed(topics(&[("t", 3), ("log", 3)], 4));
     assert_eq!((group.status_codes("a"), &*group.members["a"].active), (vec![], &[0, 1, 2][..]));
+}
+
+/// Each subtopology is `INPUTS > SINKS`. An input in capitals is a repartition topic, with its fixed
+/// count after a colon. Several inputs are copartitioned.
+fn repartitioning(subtopologies: &[&str]) -> Topology<'static> {
+    let subtopology = |(id, text): (usize, &&str)| {
+        let (inputs, sinks) = text.split_once('>').unwrap();
+        let (internal, sources): (Vec<_>, Vec<_>) =
+            inputs.split_whitespace().partition(|it| it.starts_with(char::is_uppercase));
+        let topic = |input: &&str| {
+            let (name, count) = input.split_once(':').unwrap_or((input, "0"));
+            let (name, partitions) = (name.to_owned().into(), count.parse().unwrap());
+            TopicInfo { name, partitions, ..TopicInfo::default() }
+        };
+        let joined = (internal.len() + sources.len() > 1).then(|| CopartitionGroup {
+            source_topics: (0..sources.len() as i16).collect(),
+            repartition_source_topics: (0..internal.len() as i16).collect(),
+            ..CopartitionGroup::default()
+        });
+        Subtopology {
+            subtopology_id: id.to_string().into(),
+            source_topics: sources.iter().map(|it| it.to_string().into()).collect(),
+            repartition_source_topics: internal.iter().map(topic).collect(),
+            repartition_sink_topics: sinks.split_whitespace().map(|it| it.to_owned().into()).collect(),
+            copartition_groups: joined.into_iter().collect(),
+            ..Subtopology::default()
+        }
+    };
+    Topology { epoch: 0, subtopologies: subtopologies.iter().enumerate().map(subtopology).collect() }
+}
+
+/// The counts are those of Kafka 4.4.0.
+#[test]
+fn repartition_topics_get_kafkas_counts_and_are_accepted_once_they_exist() {
+    let unrelated = Vec::from_iter((0..10).map(|number| format!("u{number} >")));
+    let mut many = Vec::from_iter(unrelated.iter().map(String::as_str));
+    many.extend(["eight > A", "A two > B", "B >"]);
+    for (subtopologies, expected) in [
+        (&["two > A", "A B > C", "eight > B", "C >"][..], &[("A", 8), ("B", 8), ("C", 2)][..]),
+        (&many, &[("A", 2), ("B", 2)]),
+        (&["two > A", "eight > B", "A B > C", "C:3 >"], &[("A", 3), ("B", 3), ("C", 3)]),
+    ] {
+        let mut existing = vec![("two", 2), ("eight", 8)];
+        existing.extend(unrelated.iter().map(|it| (&it[..2], 1)));
+        // The topics may be created one at a time.
+        for created_count in 0..=expected.len() {
+            let mut group = Group::new(1, 0);
+            let all = [&existing, &expected[..created_count]].concat();
+            group.harness.coordinator.on_topics_changed(topics(&all, 2));
+            let (response, missing) =
+                group.send("a", |request| request.topology = Some(repartitioning(subtopologies)));
+            let missing = Vec::from_iter(missing.iter().map(|it| (&*it.name, it.num_partitions)));
+            assert_eq!(missing, expected[created_count..], "{subtopologies:?}: {response:?}");
+            assert_eq!(response.status.unwrap().is_empty(), missing.is_empty());
+        }
+    }
+}
+
+#[test]
+fn a_member_that_was_removed_can_still_shut_the_application_down() {
+    let mut group = Group::new(2, 0);
+    group.settle(&["a"]);
+    let (refused, _) = group.send("b", |request| {
+        (request.member_epoch, request.topology, request.shutdown_application) = (-1, None, true);
+    });
+    assert_eq!(refused.error_code, ErrorCode::UNKNOWN_MEMBER_ID);
+    assert_eq!(group.status_codes("a"), [SHUTDOWN_APPLICATION]);
 }
 
 #[test]

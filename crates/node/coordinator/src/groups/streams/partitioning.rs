@@ -2,8 +2,11 @@
 //!
 //! A repartition topic has as many partitions as the largest input of its first writer, unless the
 //! application or copartitioning says otherwise. A changelog has one partition for each task.
+//!
+//! Invariant: the counts of new topics are Kafka's, so the group can move between coordinators of
+//! both kinds. They depend on the order in which Kafka visits the subtopologies.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::group::streams_group_topology_value::{
@@ -99,22 +102,24 @@ impl<'a> Counts<'a> {
         let read = || subtopologies.iter().flat_map(|it| &it.repartition_source_topics);
         self.decided
             .extend(read().filter(|it| it.partitions > 0).map(|it| (&*it.name, it.partitions)));
-        // A subtopology without a known input comes again when it gets one.
-        let mut queue = VecDeque::from_iter(0..subtopologies.len());
-        let mut is_done = vec![false; subtopologies.len()];
-        while let Some(index) = queue.pop_front() {
-            let subtopology = &subtopologies[index];
+        let order = visiting_order(topology);
+        let positions: BTreeMap<_, _> = order.iter().copied().zip(0..).collect();
+        // Kafka makes passes until all counts are known. A visit is a pass and a position, and a
+        // subtopology without a known input is visited again only when it gets one.
+        let mut visits = BTreeSet::from_iter((0..order.len()).map(|position| (0, position)));
+        let mut is_done = vec![false; order.len()];
+        while let Some((pass, position)) = visits.pop_first() {
+            let subtopology = &subtopologies[order[position]];
             let sources = subtopology.source_topics.iter().map(|name| self.of(name));
             let repartitioned = subtopology.repartition_source_topics.iter();
             let repartitioned = repartitioned.filter_map(|it| self.decided.get(&*it.name).copied());
-            let count = if is_done[index] { None } else { sources.chain(repartitioned).max() };
+            let count = if is_done[position] { None } else { sources.chain(repartitioned).max() };
             let Some(count) = count else { continue };
-            is_done[index] = true;
+            is_done[position] = true;
             for sink in &subtopology.repartition_sink_topics {
-                // Unlike Kafka, keep a larger topic: a classic leader also counts later inputs.
-                let count = count.max(self.of(sink));
                 self.decided.entry(sink).or_insert(count);
-                queue.extend(topology.reader_of(sink));
+                let reader = topology.reader_of(sink).map(|index| positions[&index]);
+                visits.extend(reader.map(|it| (pass + usize::from(it <= position), it)));
             }
         }
         let failed = "Failed to compute number of partitions for all repartition topics";
@@ -127,6 +132,11 @@ impl<'a> Counts<'a> {
             let reason = "a repartition source topic is never used as a sink topic.";
             return Err(invalid(format!("{failed}, because {reason}")));
         }
+        // Unlike Kafka, keep a larger topic: a classic leader also counts later inputs.
+        for topic in read().filter(|topic| topic.partitions == 0) {
+            let existing = self.of(&topic.name);
+            self.decided.entry(&topic.name).and_modify(|count| *count = existing.max(*count));
+        }
         Ok(())
     }
 
@@ -136,9 +146,13 @@ impl<'a> Counts<'a> {
         &mut self,
         topology: &'a Topology,
     ) -> Result<Vec<CreatableTopic<'static>>, String> {
-        for subtopology in topology.subtopologies() {
+        let read = topology.subtopologies().iter().flat_map(|it| &it.repartition_source_topics);
+        let fixed = BTreeSet::from_iter(read.map(|it| it.partitions).filter(|count| *count > 0));
+        let common_fixed = fixed.first().copied().filter(|_| fixed.len() == 1);
+        for index in visiting_order(topology) {
+            let subtopology = &topology.subtopologies()[index];
             for group in &subtopology.copartition_groups {
-                self.copartition(subtopology, group)?;
+                self.copartition(subtopology, group, common_fixed)?;
             }
         }
         let mut missing = BTreeMap::new();
@@ -165,10 +179,13 @@ impl<'a> Counts<'a> {
     }
 
     /// Source topics decide, or else repartition topics with a fixed count, or else the largest.
+    /// As in Kafka, a fixed count anywhere in the topology also applies, unless a topic of the group
+    /// exists with a different count.
     fn copartition(
         &mut self,
         subtopology: &'a Subtopology,
         group: &CopartitionGroup,
+        common_fixed: Option<i32>,
     ) -> Result<(), String> {
         let repartitioned = group.repartition_source_topics.iter();
         let repartitioned =
@@ -187,7 +204,9 @@ impl<'a> Counts<'a> {
             return Err(format!("{mismatch}: [{{{}}}]", counts.join(", ")));
         }
         let largest = || repartitioned.iter().map(|topic| self.of(&topic.name)).max();
-        let count = deciding.into_values().next().or_else(largest).unwrap_or(0);
+        let mut existing = repartitioned.iter().filter_map(|it| self.topics.with_name(&it.name));
+        let common_fixed = common_fixed.filter(|count| existing.all(|it| it.partition_count == *count));
+        let count = deciding.into_values().next().or(common_fixed).or_else(largest).unwrap_or(0);
         if let Some(TopicInfo { name, partitions, .. }) = fixed().find(|it| it.partitions != count)
         {
             return Err(format!(
@@ -198,6 +217,14 @@ impl<'a> Counts<'a> {
         self.decided.extend(repartitioned.iter().map(|topic| (&*topic.name, count)));
         Ok(())
     }
+}
+
+/// The indexes of the subtopologies, in the order of a Java `HashMap` by their ids.
+fn visiting_order(topology: &Topology) -> Vec<usize> {
+    let subtopologies = topology.subtopologies();
+    let mut order = Vec::from_iter(0..subtopologies.len());
+    java::hash::sort(&mut order, |index| java::hash::string(&subtopologies[*index].subtopology_id));
+    order
 }
 
 fn creatable(topic: &TopicInfo, num_partitions: i32) -> CreatableTopic<'static> {

@@ -54,6 +54,12 @@ pub(crate) struct SoftState {
 }
 
 impl SoftState {
+    fn note_shutdown(&mut self, request: &StreamsGroupHeartbeatRequest<'_>) {
+        if request.shutdown_application {
+            self.shutdown_requester.get_or_insert_with(|| MemberId::from(&*request.member_id));
+        }
+    }
+
     pub(super) fn partitioning(
         &mut self,
         topology: &Arc<Topology>,
@@ -233,6 +239,8 @@ impl Coordinator {
         self.check_assignable(&id)?;
         let mut draft = self.open_streams_group(&id, request.member_epoch == JOIN_EPOCH)?;
         let (mut response, missing_topics) = if request.member_epoch < JOIN_EPOCH {
+            // As in Kafka, the request counts even if the member has been removed.
+            soft.note_shutdown(request);
             draft.leave(&member_id, request, now.wall_ms)?;
             let response = StreamsGroupHeartbeatResponse {
                 member_id: member_id.to_string().into(),
@@ -266,10 +274,8 @@ impl Coordinator {
             }
             (response, partitioning.missing_topics.clone())
         };
-        if request.shutdown_application {
-            soft.shutdown_requester.get_or_insert(member_id);
-        }
         if request.member_epoch >= JOIN_EPOCH {
+            soft.note_shutdown(request);
             soft.complete(now, caller.api_version, &mut response);
         }
         Ok((draft, (response, missing_topics)))
