@@ -220,3 +220,15 @@ fn the_state_of_a_deleted_topic_is_deleted() {
     harness.reload();
     assert_eq!((harness.state(1).state_epoch, harness.state(2)), (2, ShareState::default()));
 }
+
+/// A Kafka leader's writes may overtake each other.
+#[test]
+fn a_delayed_write_does_not_lower_the_number_of_finished_records() {
+    let mut harness = Harness::new();
+    for delivery_complete_count in [2, 1] {
+        let StateRequest::Write(update) = write(0, &[]) else { unreachable!() };
+        let update = StateUpdate { delivery_complete_count, ..update };
+        harness.call(1, StateRequest::Write(update)).unwrap();
+    }
+    assert_eq!(harness.state(1).delivery_complete_count, 2);
+}

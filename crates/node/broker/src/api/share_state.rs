@@ -2,7 +2,8 @@
 //!
 //! - ClusterAction on the cluster.
 //! - As in Kafka, a request without a group, or with a topic without partitions, has no results.
-//! - A partition that is named several times counts once, with its last entry.
+//! - Every entry of a partition is executed, in order: a Kafka leader sends one for each pending
+//!   write. The partition has one result, which is an error if any entry has failed.
 
 use std::collections::BTreeMap;
 
@@ -32,7 +33,7 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
 ) -> Handled {
     let is_allowed = broker.authorise(&call.context, Operation::ClusterAction, Resource::Cluster);
     let is_void = group.is_empty() || topics.iter().any(|(_, partitions)| partitions.is_empty());
-    let mut requests = BTreeMap::new();
+    let mut requests = Vec::new();
     for (topic_id, partitions) in topics.into_iter().filter(|_| !(is_allowed && is_void)) {
         let partitions = partitions.into_iter();
         requests.extend(
@@ -64,6 +65,8 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
         for (ids, executed) in executing {
             results.extend(ids.into_iter().zip(executed.await));
         }
+        results.sort_by_key(|(id, result)| (*id, result.is_ok()));
+        results.dedup_by_key(|(id, _)| *id);
         let entries = results.into_iter().map(|(id, result)| match result {
             Ok(state) => (id, entry(id.partition, ErrorCode::NONE, &state)),
             Err(error_code) => (id, entry(id.partition, error_code, &ShareState::default())),

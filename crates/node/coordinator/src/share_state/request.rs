@@ -103,11 +103,10 @@ impl Decision<'_> {
         if ![ANY_EPOCH, before.state_epoch].contains(&update.state_epoch) {
             return Err(ErrorCode::FENCED_STATE_EPOCH);
         }
-        let (start_offset, delivery_complete_count) = if update.start_offset < before.start_offset {
-            (before.start_offset, before.delivery_complete_count)
-        } else {
+        // The count refers to the start offset, and only grows while that stays the same.
+        let (start_offset, delivery_complete_count) =
             (update.start_offset, update.delivery_complete_count)
-        };
+                .max((before.start_offset, before.delivery_complete_count));
         let change = ShareState {
             state_epoch: before.state_epoch,
             leader_epoch: before.leader_epoch.max(update.leader_epoch),

@@ -164,8 +164,8 @@ fn tasks_are_assigned_once_all_topics_exist() {
     assert_eq!((group.status_codes("a"), &*group.members["a"].active), (vec![], &[0, 1, 2][..]));
 }
 
-/// Each subtopology is `INPUTS > SINKS`. An input in capitals is a repartition topic, with its fixed
-/// count after a colon. Several inputs are copartitioned.
+/// Each subtopology is `INPUTS > SINKS`. An input in capitals is a repartition topic, with its
+/// fixed count after a colon. Several inputs are copartitioned.
 fn repartitioning(subtopologies: &[&str]) -> Topology<'static> {
     let subtopology = |(id, text): (usize, &&str)| {
         let (inputs, sinks) = text.split_once('>').unwrap();
@@ -185,12 +185,18 @@ fn repartitioning(subtopologies: &[&str]) -> Topology<'static> {
             subtopology_id: id.to_string().into(),
             source_topics: sources.iter().map(|it| it.to_string().into()).collect(),
             repartition_source_topics: internal.iter().map(topic).collect(),
-            repartition_sink_topics: sinks.split_whitespace().map(|it| it.to_owned().into()).collect(),
+            repartition_sink_topics: sinks
+                .split_whitespace()
+                .map(|it| it.to_owned().into())
+                .collect(),
             copartition_groups: joined.into_iter().collect(),
             ..Subtopology::default()
         }
     };
-    Topology { epoch: 0, subtopologies: subtopologies.iter().enumerate().map(subtopology).collect() }
+    Topology {
+        epoch: 0,
+        subtopologies: subtopologies.iter().enumerate().map(subtopology).collect(),
+    }
 }
 
 /// The counts are those of Kafka 4.4.0.

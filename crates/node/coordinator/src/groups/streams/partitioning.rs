@@ -179,8 +179,8 @@ impl<'a> Counts<'a> {
     }
 
     /// Source topics decide, or else repartition topics with a fixed count, or else the largest.
-    /// As in Kafka, a fixed count anywhere in the topology also applies, unless a topic of the group
-    /// exists with a different count.
+    /// As in Kafka, a fixed count anywhere in the topology also applies, unless a topic of the
+    /// group exists with a different count.
     fn copartition(
         &mut self,
         subtopology: &'a Subtopology,
@@ -205,7 +205,8 @@ impl<'a> Counts<'a> {
         }
         let largest = || repartitioned.iter().map(|topic| self.of(&topic.name)).max();
         let mut existing = repartitioned.iter().filter_map(|it| self.topics.with_name(&it.name));
-        let common_fixed = common_fixed.filter(|count| existing.all(|it| it.partition_count == *count));
+        let common_fixed =
+            common_fixed.filter(|count| existing.all(|it| it.partition_count == *count));
         let count = deciding.into_values().next().or(common_fixed).or_else(largest).unwrap_or(0);
         if let Some(TopicInfo { name, partitions, .. }) = fixed().find(|it| it.partitions != count)
         {
