@@ -46,10 +46,10 @@ impl Acknowledgements {
         is_renewal: bool,
     ) -> impl Future<Output = Vec<(TopicIdPartition, Option<AcknowledgeFailure>)>> + Send + use<>
     {
-        let apply = |id, all: &[Acknowledgement], found: Result<&Arc<LocalPartition>, _>| {
+        let apply = |all: &[Acknowledgement], found: Result<&Arc<LocalPartition>, _>| {
             Acknowledgement::check_all(all, is_renewal).map_err(AcknowledgeFailure::Refused)?;
             let partition = found.map_err(AcknowledgeFailure::Failed)?;
-            match session.held(id) {
+            match session.held(partition) {
                 _ if all.is_empty() => Ok(None),
                 Some(share) if share.serves(partition) => {
                     share.acknowledge(settings, &session.member, all)
@@ -62,7 +62,7 @@ impl Acknowledgements {
         };
         let applied = self.0.iter().map(|(id, all)| {
             let found = resolver.find(*id);
-            (*id, apply(*id, all, found.as_ref().map_err(|error| *error)), found.ok())
+            (*id, apply(all, found.as_ref().map_err(|error| *error)), found.ok())
         });
         let applied: Vec<_> = applied.collect();
         async move {

@@ -32,8 +32,8 @@ pub(super) struct DeadLetterCounts {
     pub(super) dropped: u64,
     pub(super) requests: u64,
     pub(super) failed_requests: u64,
-    /// Whether a health finding reports dropped letters.
-    pub(super) is_reported: bool,
+    /// The end of the health finding about dropped letters, on the monotonic clock.
+    pub(super) reported_until_ms: Option<u64>,
 }
 
 /// The count and the sum of some measurements.
@@ -119,12 +119,12 @@ impl ShareCounters {
         self.evictions.fetch_add(1, Ordering::Relaxed);
     }
 
-    pub(super) fn count_dead_letters(
+    pub(super) fn count_dead_letters<T>(
         &self,
         group: &GroupId,
-        count: impl FnOnce(&mut DeadLetterCounts),
-    ) {
-        count(lock(&self.dead_letters).entry(group.clone()).or_default());
+        count: impl FnOnce(&mut DeadLetterCounts) -> T,
+    ) -> T {
+        count(lock(&self.dead_letters).entry(group.clone()).or_default())
     }
 
     fn collect(&self, exposition: &mut Exposition) {

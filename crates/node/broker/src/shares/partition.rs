@@ -118,6 +118,10 @@ impl SharePartitions {
         lock(&self.table).values().filter_map(Weak::upgrade).collect()
     }
 
+    pub(super) fn get(&self, key: &SharePartitionKey) -> Option<Arc<LedShare>> {
+        lock(&self.table).get(key)?.upgrade()
+    }
+
     pub(super) fn of_group(&self, group: &GroupId) -> Vec<Arc<LedShare>> {
         let first = SharePartitionKey { group: group.clone(), topic_id: Uuid::ZERO, partition: 0 };
         let table = lock(&self.table);

@@ -209,8 +209,11 @@ impl Session {
         lock(&self.state).held.remove(&id).is_some()
     }
 
-    pub(crate) fn held(&self, id: TopicIdPartition) -> Option<Arc<LedShare>> {
-        lock(&self.state).held.get(&id).cloned()
+    /// The share partition that it holds, or its successor if another session has loaded it again.
+    pub(crate) fn held(&self, partition: &LocalPartition) -> Option<Arc<LedShare>> {
+        let held = lock(&self.state).held.get(&partition.id()).cloned()?;
+        let is_outdated = !held.serves(partition);
+        is_outdated.then(|| self.partitions.get(&held.key)).flatten().or(Some(held))
     }
 
     pub(crate) fn is_open(&self) -> bool {

@@ -13,8 +13,8 @@ use super::Shares;
 use super::partition::{LedShare, Life, State};
 use crate::findings::{DEAD_LETTERS_DROPPED, Finding, QUEUE_BLOCKED};
 
-/// The time for which dropped dead letters are reported.
-const DROP_REPORT_TIME: Duration = Duration::from_secs(600);
+/// The time after the last dropped dead letter for which it is reported.
+const DROP_REPORT_MS: u64 = 600_000;
 
 impl Shares {
     /// The windows of a group that this broker has in memory.
@@ -45,14 +45,13 @@ impl LedShare {
         });
     }
 
-    /// Raises a finding for some time, unless the group has one.
+    /// Raises a finding for some time, or extends that of the group.
     pub(super) fn report_dropped_letters(&self, reason: &str) {
-        let (owner, group, mut was_reported) =
-            (Arc::clone(&self.owner), self.key.group.clone(), false);
-        owner.counters.count_dead_letters(&group, |it| {
-            was_reported = std::mem::replace(&mut it.is_reported, true)
-        });
-        if was_reported {
+        let (owner, group) = (&self.owner, self.key.group.clone());
+        let until_ms = owner.environment.clock.monotonic_ms() + DROP_REPORT_MS;
+        let earlier =
+            owner.counters.count_dead_letters(&group, |it| it.reported_until_ms.replace(until_ms));
+        if earlier.is_some() {
             return;
         }
         let raised = owner.environment.findings.raise(Finding {
@@ -65,13 +64,20 @@ impl LedShare {
             next_step: "Correct the dead-letter topic. The leader's log has the offsets.".into(),
             partitions: vec![(self.name.topic.to_string(), self.key.partition)],
         });
-        let (expiry, owner) = (owner.environment.timers.clone(), Arc::downgrade(&owner));
+        let (timers, owner) = (owner.environment.timers.clone(), Arc::downgrade(owner));
+        let remaining_ms = move || {
+            let owner = owner.upgrade()?;
+            let now_ms = owner.environment.clock.monotonic_ms();
+            owner.counters.count_dead_letters(&group, |it| {
+                it.reported_until_ms.take_if(|until_ms| *until_ms <= now_ms);
+                Some(it.reported_until_ms? - now_ms)
+            })
+        };
         tokio::spawn(async move {
-            expiry.sleep(DROP_REPORT_TIME).await;
+            while let Some(ms) = remaining_ms() {
+                timers.sleep(Duration::from_millis(ms)).await;
+            }
             drop(raised);
-            owner
-                .upgrade()
-                .inspect(|it| it.counters.count_dead_letters(&group, |it| it.is_reported = false));
         });
     }
 

@@ -207,5 +207,5 @@ impl Delivery {
 fn isolating_size(span: &Span, settings: &ShareSettings) -> Option<i64> {
     let (count, limit) = (span.delivery_count, settings.delivery_count_limit);
     let size = if count >= limit - 1 { 1 } else { (span.delivery_size / 2).max(1) };
-    (count >= limit - limit / 2).then_some(size)
+    (count >= (limit - limit / 2).max(2)).then_some(size)
 }

@@ -75,10 +75,13 @@ impl SharePartition {
         Some(Blocker { offset: oldest.first, delivery_count: oldest.delivery_count, cause })
     }
 
-    /// None unless the window is full. If members hold most of it, they are merely busy.
+    /// None unless the window is full. If members hold most of it, they count as busy until they
+    /// have to renew their locks.
     pub(super) fn blocked_from_ms(&self, settings: &ShareSettings) -> Option<u64> {
-        let is_blocked = !self.has_room(settings)
-            && self.counts().locked * 2 <= self.window.size().unsigned_abs();
-        is_blocked.then(|| self.started_ms.saturating_add(BLOCKED_AFTER_MS))
+        (!self.has_room(settings)).then(|| {
+            let is_busy = self.counts().locked * 2 > self.window.size().unsigned_abs();
+            let busy_ms = if is_busy { settings.lock_duration_ms } else { 0 };
+            self.started_ms.saturating_add(BLOCKED_AFTER_MS.max(busy_ms))
+        })
     }
 }

@@ -420,6 +420,28 @@ fn a_record_blocks_a_full_window_once_most_others_are_done() {
     assert_eq!(queue.share.blocker(&queue.settings, 11_000), Some(expected));
 }
 
+#[test]
+fn a_member_that_holds_the_whole_window_blocks_it_once_it_has_to_renew() {
+    let mut queue = Queue::new(20);
+    queue.settings.lock_duration_ms = 30_000;
+    queue.fetch("a", 100);
+    queue.pass(20_000);
+    queue.acknowledge("a", 0, 99, RENEW);
+    assert_eq!(queue.share.blocker(&queue.settings, 29_999), None);
+    let cause = queue.share.blocker(&queue.settings, 30_000).map(|it| it.cause);
+    assert_eq!(cause, Some(BlockCause::Holder("a".into())));
+}
+
+#[test]
+fn with_a_limit_of_two_deliveries_the_second_does_not_shrink() {
+    let mut queue = Queue::new(4);
+    queue.settings.delivery_count_limit = 2;
+    queue.fetch("a", 40);
+    queue.share.release_member(&queue.settings, "a");
+    queue.store();
+    assert_eq!(queue.fetch("b", 40), [(0, 39, 2)]);
+}
+
 /// Random steps against a model of each record.
 #[test]
 fn no_record_has_two_holders_or_returns_after_its_acceptance_is_stored() {

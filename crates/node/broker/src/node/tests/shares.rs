@@ -15,9 +15,12 @@ use protocol::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
 use protocol::generated::share_fetch_request::{AcknowledgementBatch, FetchPartition, FetchTopic};
+use protocol::generated::write_share_group_state_request::{
+    PartitionData, StateBatch, WriteStateData,
+};
 use protocol::generated::{
     AlterShareGroupOffsetsRequest, FindCoordinatorRequest, ShareFetchRequest,
-    ShareGroupHeartbeatRequest,
+    ShareGroupHeartbeatRequest, WriteShareGroupStateRequest,
 };
 use protocol::ids::Offset;
 use protocol::records::StoredBatches;
@@ -229,6 +232,55 @@ async fn confirmed_acknowledgements_survive_the_restart_of_every_leader_and_coor
         assert_eq!(offsets, Vec::from_iter((2 * round - 1).max(0)..2 * round + 2));
         assert_eq!(worker.acknowledge(&[(offsets[0], 2 * round, ACCEPT)]).await, ErrorCode::NONE);
     }
+    cluster.stop().await;
+}
+
+/// A Kafka leader sends an entry for each pending write.
+#[tokio::test(start_paused = true)]
+async fn every_entry_of_a_partition_in_a_write_is_stored() {
+    let cluster = start_cluster().await;
+    let mut worker = Worker::connect(&cluster, "a").await;
+    assert_eq!(worker.fetch(10).await, []);
+    produce(&cluster, 5).await;
+    let coordinator =
+        cluster.machines.connect(leader_of(&cluster, SHARE_GROUP_STATE).unwrap()).await;
+    let write = async |entries: &[(i32, i64)]| {
+        let partitions = entries.iter().map(|&(state_epoch, offset)| PartitionData {
+            state_epoch,
+            leader_epoch: -1,
+            state_batches: vec![StateBatch {
+                first_offset: offset,
+                last_offset: offset,
+                delivery_state: 2,
+                delivery_count: 1,
+            }],
+            ..PartitionData::default()
+        });
+        let topic = WriteStateData { topic_id: worker.topic_id, partitions: partitions.collect() };
+        let request = WriteShareGroupStateRequest { group_id: "g".into(), topics: vec![topic] };
+        let response = coordinator.send(1, &request, 10 * SECOND).await.unwrap();
+        let results = response.decode().unwrap().results.remove(0).partitions;
+        Vec::from_iter(results.iter().map(|it| it.error_code))
+    };
+    assert_eq!(write(&[(-1, 1), (-1, 3)]).await, [ErrorCode::NONE]);
+    assert_eq!(write(&[(99, 4), (-1, 3)]).await, [ErrorCode::FENCED_STATE_EPOCH]);
+    let acquired = Worker::connect(&cluster, "b").await.fetch(10).await;
+    assert_eq!(acquired, [(0, 0, 1), (2, 2, 1), (4, 4, 1)]);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_acknowledgement_gets_the_verdict_of_the_reloaded_partition() {
+    let cluster = start_cluster().await;
+    let mut a = Worker::connect(&cluster, "a").await;
+    assert_eq!(a.fetch(10).await, []);
+    produce(&cluster, 2).await;
+    assert_eq!(a.fetch(10).await, [(0, 1, 1)]);
+    assert_eq!(a.acknowledge(&[(0, 0, ACCEPT), (1, 1, RELEASE)]).await, ErrorCode::NONE);
+    let mut b = Worker::connect(&cluster, "b").await;
+    assert_eq!(b.fetch(10).await, [(1, 1, 2)]);
+    assert_eq!(a.acknowledge(&[(0, 0, ACCEPT)]).await, ErrorCode::NONE);
+    assert_eq!(a.acknowledge(&[(1, 1, ACCEPT)]).await, ErrorCode::INVALID_RECORD_STATE);
     cluster.stop().await;
 }
 

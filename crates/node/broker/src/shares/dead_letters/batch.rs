@@ -42,6 +42,9 @@ impl<'a> LetterBatch<'a> {
         offset: Offset,
         original: Option<&RecordView<'_>>,
     ) -> bool {
+        // The copy of an empty record could not be told from no copy.
+        let original = original
+            .filter(|it| it.key.is_some() || it.value.is_some() || it.headers().next().is_some());
         let numbers = [self.source.partition.into(), offset.0, letters.delivery_count.into()];
         let [partition, position, delivery_count] = numbers.map(|it: i64| it.to_string());
         let context = [

@@ -125,7 +125,13 @@ async fn records_are_archived_and_counted_if_the_topic_cannot_take_dead_letters(
         );
         let findings = broker(&cluster.brokers[cluster.leader()]).environment.findings.clone();
         assert_eq!(findings.current()[0].check, "dead-letters-dropped");
-        pass(600 * SECOND).await;
+        pass(500 * SECOND).await;
+        produce(&cluster, 1).await;
+        assert_eq!(worker.fetch(1).await, [(4, 4, 1)]);
+        assert_eq!(worker.acknowledge(&[(4, 4, REJECT)]).await, ErrorCode::NONE);
+        pass(590 * SECOND).await;
+        assert_eq!(findings.current().len(), 1, "the second drop is recent");
+        pass(20 * SECOND).await;
         assert_eq!(findings.current(), []);
         cluster.stop().await;
     }
