@@ -51,8 +51,11 @@ def check_stopped(shop):
     at_start = {each for each, row in lags(shop).items() if row["currentOffset"] == 0}
     expect("the reset partitions", at_start, {("views", 0), ("views", 1)})
     shop.tool("--delete-offsets", "--all-input-topics")
-    topics = {topic for topic, _ in lags(shop)}
+    expect("the partitions of a stopped group", set(lags(shop)), shop.partitions)
+    topics = {topic for (topic, _), row in lags(shop).items() if row["currentOffset"] is not None}
     expect("the topics with offsets", ("views" in topics, REPARTITION in topics), (False, True))
+    plan = shop.tool(*reset, "--all-input-topics")
+    expect("the reset of partitions without offsets", {row["topic"] for row in plan}, set(shop.INPUTS) - {REPARTITION})
     shop.tool("--delete", "--delete-all-internal-topics")
     shop.until("the internal topics are deleted", lambda: not internal_topics(shop))
     expect("the groups", shop.cluster.tool("streams-groups", "--list"), "")

@@ -16,6 +16,7 @@ use inspection::offset_reset::check_partitions;
 use terminal::arguments::Values;
 use terminal::output::Output;
 
+use super::existing_partitions;
 use super::options::{ALL_INPUTS, DELETE_ALL_INTERNAL, DELETE_INTERNAL, INPUT};
 use crate::cluster;
 use crate::commands::consumer_groups::{self, Scope, named_partitions, new_offsets};
@@ -82,7 +83,7 @@ pub(super) async fn reset_offsets(
             continue;
         }
         let topics = topics_to_delete(&described, values)?;
-        let partitions = partitions(&groups, &described, values).await?;
+        let partitions = partitions((admin, &groups), &described, values).await?;
         check_partitions(&groups, &partitions).await?;
         let offsets = new_offsets(&groups, values, id, &partitions, out).await?;
         if values.has("execute") {
@@ -96,12 +97,13 @@ pub(super) async fn reset_offsets(
 
 /// The partitions whose offsets are to be reset.
 async fn partitions(
-    groups: &ClusterGroups,
+    (admin, groups): (&Admin, &ClusterGroups),
     described: &StreamsGroupDescription,
     values: &Values,
 ) -> Result<BTreeSet<TopicPartition>> {
     if values.has(ALL_INPUTS) {
-        return committed_sources(groups, described).await;
+        let inputs = described.topology.input_topics();
+        return existing_partitions(admin, inputs.filter(|it| is_source(described, it))).await;
     }
     let partitions = named_partitions(groups, values, INPUT).await?;
     let inputs = BTreeSet::from_iter(described.topology.input_topics());

@@ -1,7 +1,7 @@
 //! `--describe`.
 //!
 //! Departs from Kafka's tool, which prints nothing for a group without members: the lag is that of
-//! the partitions that are assigned or have a committed offset.
+//! all partitions of the input topics.
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -16,7 +16,7 @@ use terminal::arguments::Values;
 use terminal::json_line::Object;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-use super::topology;
+use super::{existing_partitions, topology};
 use crate::cluster;
 use crate::commands::consumer_groups::{
     assignment_cell, coordinator_cell, state_cell, tell_of_group,
@@ -70,12 +70,9 @@ async fn offsets_table(
     let StreamsGroupDescription { group, topology, .. } = described;
     let groups = ClusterGroups::new(admin.clone(), cluster::warn);
     let committed = groups.committed_offsets(&group.group_id).await?;
-    let inputs = BTreeSet::from_iter(topology.input_topics());
-    let assigned = group.members.iter().flat_map(|member| member.assignment.iter().flatten());
-    let known = committed.keys().filter(|it| inputs.contains(it.topic.as_str()));
-    let partitions = BTreeSet::from_iter(assigned.chain(known));
-    let starts = groups.offsets(partitions.clone(), OffsetSpec::Earliest).await?;
-    let ends = groups.offsets(partitions, OffsetSpec::Latest).await?;
+    let partitions = existing_partitions(admin, topology.input_topics()).await?;
+    let starts = groups.offsets(&partitions, OffsetSpec::Earliest).await?;
+    let ends = groups.offsets(&partitions, OffsetSpec::Latest).await?;
     let rows = ends.iter().map(|(partition, end)| {
         let current = committed.get(partition);
         let position = current.map(|it| it.offset).or_else(|| *starts.get(partition)?);

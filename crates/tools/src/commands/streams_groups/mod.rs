@@ -8,12 +8,13 @@ mod describe;
 mod options;
 mod topology;
 
+use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
-use client::Admin;
 use client::admin::StreamsGroupDescription;
-use inspection::failure::class_failure;
+use client::{Admin, ErrorCode, TopicPartition};
+use inspection::failure::{class_failure, execution_failure};
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -64,4 +65,21 @@ async fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<ExitCode> {
 async fn described(admin: &Admin, ids: &[String]) -> Result<Vec<StreamsGroupDescription>> {
     let outcomes = admin.describe_streams_topologies(ids).await.into_values();
     Ok(outcomes.collect::<client::Result<_>>().map_err(class_failure)?)
+}
+
+/// The partitions of those of the topics that exist.
+async fn existing_partitions(
+    admin: &Admin,
+    topics: impl Iterator<Item = &str>,
+) -> Result<BTreeSet<TopicPartition>> {
+    let mut partitions = BTreeSet::new();
+    for (name, topic) in admin.describe_topics(&Vec::from_iter(topics)).await {
+        match topic {
+            Ok(topic) => partitions
+                .extend(topic.partitions.iter().map(|it| TopicPartition::new(&name, it.index))),
+            Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {}
+            Err(error) => return Err(execution_failure(error).into()),
+        }
+    }
+    Ok(partitions)
 }
