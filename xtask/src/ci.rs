@@ -94,7 +94,9 @@ fn check_packages(root: &Path) -> Result<()> {
 }
 
 fn check_lints(root: &Path) -> Result<()> {
-    cargo(root, &["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"])
+    cargo(root, &["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"])?;
+    // In the workspace, it always has the feature `schemas`.
+    cargo(root, &["clippy", "--package", "klamm-streams", "--locked", "--", "-D", "warnings"])
 }
 
 /// Checks that the fuzz targets compile; running them needs a nightly compiler (`cargo xtask

@@ -32,6 +32,8 @@ pub(crate) const CONTROL: Control = Control {
         SHARED_LOGIN,
         CONNECT,
         CONNECT_CONFIG,
+        REGISTRY,
+        REGISTRY_CONFIG,
         READ_ONLY,
         NO_RECORDS,
         HOST,
@@ -65,6 +67,17 @@ const CONNECT_CONFIG: OptionSpec = OptionSpec::optional(
     "connect-config",
     "FILE",
     "A properties file with ssl.* keys for HTTPS to the Connect worker.",
+);
+const REGISTRY: OptionSpec = OptionSpec::optional(
+    "schema-registry",
+    "URL",
+    "A schema registry, with which records are decoded. $KLAMM_SCHEMA_REGISTRY_USER may hold its \
+     USER:PASSWORD.",
+);
+const REGISTRY_CONFIG: OptionSpec = OptionSpec::optional(
+    "schema-registry-config",
+    "FILE",
+    "A properties file with ssl.* keys for HTTPS to the schema registry.",
 );
 const READ_ONLY: OptionSpec = OptionSpec::flag("read-only", "Reject all changes.");
 const NO_RECORDS: OptionSpec =
@@ -179,6 +192,7 @@ fn settings(values: &Values) -> Result<Settings> {
         command_config,
         shares_login: values.has(SHARED_LOGIN.long),
         connect: worker.map(|url| connect_cluster(url, values)).transpose()?,
+        schema_registry: text(REGISTRY).map(|url| schema_registry(url, values)).transpose()?,
         allows_changes: !values.has(READ_ONLY.long),
         allows_records: !values.has(NO_RECORDS.long),
     })
@@ -207,6 +221,23 @@ fn connect_cluster(url: String, values: &Values) -> Result<ConnectCluster> {
     let tls = file(values, CONNECT_CONFIG.long)?.unwrap_or_default();
     let (url, client) = endpoint::resolve(url, tls, None);
     Ok(ConnectCluster { url, client: client.into() })
+}
+
+fn schema_registry(url: String, values: &Values) -> Result<schema::Registry> {
+    let tls = file(values, REGISTRY_CONFIG.long)?.unwrap_or_default();
+    let tls = tls.iter().map(|(key, value)| (format!("schema.registry.{key}"), value));
+    let mut settings = ConfigMap::from_iter(tls);
+    let url = if url.contains("://") { url } else { format!("http://{url}") };
+    settings.set("schema.registry.url", url);
+    settings.set(
+        "basic.auth.user.info",
+        std::env::var("KLAMM_SCHEMA_REGISTRY_USER").unwrap_or_default(),
+    );
+    // The console registers nothing, and produces with a version that is seconds old at most.
+    settings.set("auto.register.schemas", "false");
+    settings.set("use.latest.version", "true");
+    settings.set("latest.cache.ttl.sec", "2");
+    schema::Registry::new(settings.iter()).context("read --schema-registry")
 }
 
 fn file(values: &Values, option: &str) -> Result<Option<ConfigMap>> {

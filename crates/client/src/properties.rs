@@ -103,6 +103,11 @@ impl Properties {
         Some(value)
     }
 
+    /// The names of all properties. None of them counts as read.
+    pub fn names(&self) -> Vec<&str> {
+        self.values.keys().map(String::as_str).collect()
+    }
+
     /// The names that were given and that nothing has read so far.
     pub fn unread(&self) -> Vec<&str> {
         let read = lock(&self.read);

@@ -77,6 +77,15 @@ impl ApiError {
     }
 }
 
+impl From<schema::Error> for ApiError {
+    fn from(error: schema::Error) -> Self {
+        match error.kind() {
+            schema::ErrorKind::Unavailable => Self::unavailable(error),
+            _ => Self::bad_request(error),
+        }
+    }
+}
+
 impl From<client::Error> for ApiError {
     fn from(error: client::Error) -> Self {
         match error.kind() {

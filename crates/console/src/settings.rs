@@ -22,6 +22,7 @@ pub struct Settings {
     /// Whether everyone uses the SASL login of the client properties instead of signing in.
     pub shares_login: bool,
     pub connect: Option<ConnectCluster>,
+    pub schema_registry: Option<schema::Registry>,
     pub allows_changes: bool,
     pub allows_records: bool,
 }

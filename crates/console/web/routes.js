@@ -19,6 +19,8 @@ export const routes = {
   "/quotas": { section: "/quotas", load: () => import("./views/quotas.js") },
   "/connectors": { section: "/connectors", load: () => import("./views/connectors.js") },
   "/connector": { section: "/connectors", load: () => import("./views/connector.js") },
+  "/schemas": { section: "/schemas", load: () => import("./views/schemas.js") },
+  "/schema": { section: "/schemas", load: () => import("./views/schema.js") },
   "*": { section: "", load: () => import("./views/not-found.js") },
 };
 
@@ -30,6 +32,7 @@ export const sections = /** @type {const} */ ([
   { path: "/groups", label: "Groups", icon: "group", key: "g" },
   { path: "/transactions", label: "Transactions", icon: "commit", key: "x" },
   { path: "/connectors", label: "Connectors", icon: "plug", key: "c" },
+  { path: "/schemas", label: "Schemas", icon: "braces", key: "s" },
   { path: "/acls", label: "ACLs", icon: "lock", key: "a" },
   { path: "/quotas", label: "Quotas", icon: "gauge", key: "q" },
 ]);

@@ -173,6 +173,7 @@ impl<'a> Life<'a> {
             tls: Handle::current(),
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
+            schemas: None,
         };
         let claimed = NodeDirectories::claim(&disk, &world.config, &environment.random).await;
         let directories = claimed.map_err(|error| error.to_string())?;

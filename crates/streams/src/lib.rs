@@ -56,6 +56,8 @@ pub use record::{Data, Headers, Record, RecordMetadata, TaskId};
 pub use restore::RestoreProgress;
 pub use routing::{HostInfo, InstanceMetadata, KeyMetadata};
 pub use runtime::{Instance, State, StoreLag};
+#[cfg(feature = "schemas")]
+pub use schema;
 pub use serdes::{Bytes, Json, Serde};
 pub use state::{
     KeyValueStore, PutResult, SessionStore, StoreBuilder, StoreView, Timestamped, Versioned,

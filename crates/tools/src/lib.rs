@@ -14,6 +14,7 @@ mod json_file;
 mod metrics_table;
 pub mod node_files;
 mod producing;
+mod schemas;
 mod single_value;
 pub mod system;
 #[cfg(test)]

@@ -8,6 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cluster import free_ports
+from connect_worker import Properties
 from postgres import literal
 from stage import Stage, expect
 
@@ -115,41 +116,43 @@ LARGE = {
 }
 
 
-def types_survive_capture(stage: Stage) -> None:
+def types_survive_capture(stage: Stage, table: str = "customers", converters: Properties | None = None) -> None:
     def insert(first_id: int) -> None:
         for row in range(5):
-            values = [literal(it[row]) if row < len(it) else "NULL" for it in COLUMNS.values()] + [*LARGE.values()]
-            db.sql(f"INSERT INTO customers SELECT {first_id + row}, 0, {', '.join(values)} FROM generate_series(1, 1000) n")
+            values = [literal(it[row]) if row < len(it) else "NULL" for it in kinds.values()] + [*LARGE.values()]
+            db.sql(f"INSERT INTO {table} SELECT {first_id + row}, 0, {', '.join(values)} FROM generate_series(1, 1000) n")
 
     def expect_equal_tables() -> None:
         cells = "SELECT id, key, value FROM {} t, each(hstore(t))"
-        source, copy = cells.format("customers"), cells.format("customers_copy")
+        source, copy = cells.format(table), cells.format(f"{table}_copy")
         difference = f"({source} EXCEPT {copy}) UNION ALL ({copy} EXCEPT {source})"
         stage.expect_rows(f"SELECT id, key, left(value, 50) FROM ({difference}) d ORDER BY 1, 2 LIMIT 20", "")
 
     db = stage.db
-    columns = ", ".join(f"c{index} {kind}" for index, kind in enumerate([*COLUMNS, *LARGE]))
+    # Protobuf has no null arrays or maps.
+    kinds = {kind: it for kind, it in COLUMNS.items() if table != "protobuf" or not kind.endswith(("[]", "hstore"))}
+    columns = ", ".join(f"c{index} {kind}" for index, kind in enumerate([*kinds, *LARGE]))
     db.sql(f"""{TYPES};
-        CREATE TABLE customers (id int PRIMARY KEY, n int, {columns},
+        CREATE TABLE {table} (id int PRIMARY KEY, n int, {columns},
             serial int GENERATED ALWAYS AS IDENTITY, twice int GENERATED ALWAYS AS (2 * n) STORED);
-        CREATE TABLE customers_copy (LIKE customers INCLUDING ALL)""")
+        CREATE TABLE {table}_copy (LIKE {table} INCLUDING ALL)""")
     insert(0)
-    stage.produce("types.public.customers", [])
+    stage.produce(f"types.public.{table}", [])
     for name in ("source", "sink"):
-        text = (EXAMPLE / f"{name}.json").read_text()
+        text = (EXAMPLE / f"{name}.json").read_text().replace("customers", table)
         for variable, value in {"PGPORT": db.port, "PGPASSWORD": db.password, "TOPIC_PREFIX": "types"}.items():
             text = text.replace(f"${{env:{variable}}}", str(value))
-        unknown_types = {"include.unknown.datatypes": True} if name == "source" else {}
-        stage.worker.put(name, json.loads(text)["config"] | unknown_types)
+        own = {"include.unknown.datatypes": True, "slot.name": table, "publication.name": table} if name == "source" else {}
+        stage.worker.put(f"{table}-{name}", {**json.loads(text)["config"], **own, **(converters or {})})
     expect_equal_tables()
     insert(10)
-    db.sql("UPDATE customers SET n = 1; DELETE FROM customers WHERE id = 1")
+    db.sql(f"UPDATE {table} SET n = 1; DELETE FROM {table} WHERE id = 1")
     expect_equal_tables()
-    assert '"customers_copy" rounds' not in stage.worker.log()
+    assert f'"{table}_copy" rounds' not in stage.worker.log()
 
 
 @contextmanager
-def typed(stage: Stage, example: Path) -> Iterator[Callable[[str], str]]:
+def typed(stage: Stage, example: Path, **variables: str) -> Iterator[Callable[[str], str]]:
     """Runs an example, and types the statements of its README into its psql. The result runs more."""
 
     def query(statement: str) -> str:
@@ -161,7 +164,7 @@ def typed(stage: Stage, example: Path) -> Iterator[Callable[[str], str]]:
         return "\n".join(lines).rstrip()
 
     port = free_ports(2)
-    environment = os.environ | {
+    environment = os.environ | variables | {
         "PATH": f"{stage.klamm.parent}:{os.environ['PATH']}",
         "BOOTSTRAP_SERVERS": stage.cluster.bootstrap,
         "POSTGRES_PORT": str(port),

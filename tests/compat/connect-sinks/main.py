@@ -13,6 +13,7 @@ import added_table
 import capture
 import copies
 import faults
+import formats
 import objects
 import rows
 import servers
@@ -31,7 +32,7 @@ def run(check: Check, stage: Stage) -> None:
 
 def main(klamm: str, scratch: str, *arguments: str) -> None:
     concurrent = rows.CHECKS + capture.CHECKS + objects.CHECKS + servers.CHECKS
-    modules = (faults, copies, added_table)
+    modules = (formats, faults, copies, added_table)
     exclusive = [it for module in modules for it in module.CHECKS]
     exclusive += [it for module in modules for it in module.LONG_CHECKS if arguments]
     known = {check.__name__ for check in concurrent + exclusive}

@@ -100,7 +100,7 @@ test("GET changes nothing", async (t) => {
   const record = { partition: 0, offset: 0, part: "value", format: "csv" };
   const endless = ["/api/events", "/api/records/follow"];
   for (const name of ["untouched", "untouched-missing"]) {
-    const params = { topic: name, group: name, name, id: 1, ...record };
+    const params = { topic: name, group: name, subject: name, name, id: 1, ...record };
     for (const path of readable.filter((path) => !endless.includes(path))) {
       const response = await request.get(path, { params });
       assert.ok([200, 404].includes(response.status()), `${path}: ${await response.text()}`);

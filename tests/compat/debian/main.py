@@ -64,8 +64,8 @@ def the_registry_keeps_a_schema_across_a_restart(machine: Machine) -> None:
     expect("systemd's warnings", machine.sh("systemd-analyze verify klamm-schema-registry.service"), "")
     machine.sh("""
         systemctl enable --now klamm-schema-registry
-        echo '"long"' >/root/id.avsc
-        klamm schemas register ids /root/id.avsc
+        echo '"long"' >/tmp/id.avsc
+        klamm schemas register ids /tmp/id.avsc
         systemctl restart klamm-schema-registry
     """)
     expect("the schema", machine.sh("klamm schemas get ids").strip(), '"long"')

@@ -85,5 +85,6 @@ def secured(release: Release) -> None:
     expect(text, status, 200)
     for path in ("/api/connectors", "/api/topics"):
         until(f"{path} lists the connector or its topic", lambda path=path: '"lines"' in console.request(path)[1])
+    until("the console lists the subject", lambda: '"counts"' in console.request("/api/schemas")[1])
     for pod in release.pods.values():
         expect(f"a password in the log of {pod.name}", "$(d)" in pod.container.logs(), False)

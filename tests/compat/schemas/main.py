@@ -3,6 +3,7 @@
 clients klamm|kafka   three clients evolve a schema in each format, on a node of that server
 formats PAIRS         validity, text and verdicts equal Java's Avro; printed Protobuf equals protoc's
 instances FAULTS      several instances: kills, pauses, a foreign registry, TLS and passwords
+records PROGRAM       the console tools, validation at the broker, and the program of examples/schemas
 """
 
 import sys
@@ -11,9 +12,10 @@ from pathlib import Path
 import clients
 import formats
 import instances
+import records
 from waiting import Failure
 
-CHECKS = {"clients": clients.check, "formats": formats.check, "instances": instances.check}
+CHECKS = {"clients": clients.check, "formats": formats.check, "instances": instances.check, "records": records.check}
 
 if __name__ == "__main__":
     try:

@@ -88,9 +88,10 @@ def protobuf():
     assert error_code(lambda: ProtobufSerializer(bad, client())(bad(), at)) == 409
 
 
-for evolve, topic in [(avro, "py-avro"), (json_schema, "py-json"), (protobuf, "py-protobuf")]:
-    evolve()
-    assert client().get_versions(f"{topic}-value") == [1, 2]
-assert error_code(lambda: client().delete_subject("py-id")) == 42206
-assert client().delete_subject("py-avro-value") == [1, 2]
-assert client().get_compatibility() == "BACKWARD"
+if __name__ == "__main__":
+    for evolve, topic in [(avro, "py-avro"), (json_schema, "py-json"), (protobuf, "py-protobuf")]:
+        evolve()
+        assert client().get_versions(f"{topic}-value") == [1, 2]
+    assert error_code(lambda: client().delete_subject("py-id")) == 42206
+    assert client().delete_subject("py-avro-value") == [1, 2]
+    assert client().get_compatibility() == "BACKWARD"

@@ -28,8 +28,8 @@ class Node(Launcher):
 class Registry(Process):
     """Runs `schema-registry-start`, and serves requests in the block that it is used in."""
 
-    def __init__(self, node, name, properties=None, **environment):
-        self.port = free_ports(1)
+    def __init__(self, node, name, properties=None, port=None, **environment):
+        self.port = port or free_ports(1)
         self.url = f"http://127.0.0.1:{self.port}"
         file = node.scratch / f"{name}.properties"
         servers = f"PLAINTEXT://{node.addresses('PLAINTEXT')}"

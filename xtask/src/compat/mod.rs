@@ -62,6 +62,13 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "schema-clients", work: |root| check_schemas(root, "clients", "klamm") },
     Stage { name: "schema-formats", work: |root| check_schemas(root, "formats", "1000") },
     Stage { name: "schema-instances", work: |root| check_schemas(root, "instances", "4") },
+    Stage {
+        name: "schema-records",
+        work: |root| {
+            let program = workspace::built_example(root, "revenue")?;
+            workspace::run(python_check(root, "schemas")?.arg("records").arg(program))
+        },
+    },
     Stage { name: "recovery", work: |root| run_python(root, "recovery", &[]) },
     Stage { name: "connect", work: frameworks::connect },
     Stage { name: "streams", work: frameworks::streams },

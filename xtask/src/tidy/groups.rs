@@ -1,6 +1,7 @@
 //! Allowed dependencies between the folders of `crates`.
 //!
 //! Invariant: no product depends on another. A crate that two products need belongs to neither.
+//! Of `schema`, others use only the libraries, as `layers` ensures.
 
 use super::Finding;
 use super::crates::Crate;
@@ -12,13 +13,13 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("node", &["base", "log"]),
     ("zookeeper", &["base", "log"]),
     ("client", &["base"]),
-    ("streams", &["base", "client"]),
-    ("connect", &["base", "client"]),
+    ("streams", &["base", "client", "schema"]),
+    ("connect", &["base", "client", "schema"]),
     ("schema", &["base", "client"]),
     ("operations", &["base", "client"]),
-    ("console", &["base", "client", "operations"]),
+    ("console", &["base", "client", "operations", "schema"]),
     // Some tools read a node's files and configuration.
-    ("tools", &["base", "log", "node", "client", "operations"]),
+    ("tools", &["base", "log", "node", "client", "operations", "schema"]),
     (
         "cli",
         &[

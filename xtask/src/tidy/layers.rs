@@ -71,7 +71,7 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     shell("client", &["protocol", "java", "security", "net"]),
-    shell("streams", &["protocol", "java", "security", "net", "exposition", "client"]),
+    shell("streams", &["protocol", "java", "security", "net", "exposition", "client", "schema"]),
     shell("inspection", &["protocol", "security", "net", "terminal", "client"]),
     pure("connect-core", &["protocol", "java", "security"]),
     shell("connect-api", &["protocol", "java", "security", "client"]),
@@ -81,6 +81,7 @@ const LAYERS: &[Layer] = &[
     shell("connect-postgres-source", BELOW_CONNECTORS),
     // `net` has the HTTP client.
     shell("connect-s3", &["protocol", "java", "security", "net", "connect-api", "connect-plugins"]),
+    shell("connect-schemas", &["java", "connect-api", "schema"]),
     shell(
         "connect-tasks",
         &[
@@ -135,11 +136,22 @@ const LAYERS: &[Layer] = &[
             "exposition",
             "terminal",
             "inspection",
+            "schema",
         ],
     ),
     shell(
         "console",
-        &["protocol", "java", "security", "net", "client", "rest", "terminal", "inspection"],
+        &[
+            "protocol",
+            "java",
+            "security",
+            "net",
+            "client",
+            "rest",
+            "terminal",
+            "inspection",
+            "schema",
+        ],
     ),
     pure("znode", &["protocol", "security"]),
     shell(
@@ -158,6 +170,7 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     shell("schema-formats", &["protocol", "java"]),
+    shell("schema", &["security", "rest", "client", "schema-formats"]),
     shell(
         "schema-registry",
         &["protocol", "java", "security", "net", "exposition", "rest", "client", "schema-formats"],
@@ -188,6 +201,7 @@ const LAYERS: &[Layer] = &[
             "connect-postgres-sink",
             "connect-postgres-source",
             "connect-s3",
+            "connect-schemas",
             "streams",
             "console",
             "zookeeper",
@@ -196,6 +210,7 @@ const LAYERS: &[Layer] = &[
             "inspection",
             "providers",
             "rest",
+            "schema",
             "schema-formats",
             "schema-registry",
         ],

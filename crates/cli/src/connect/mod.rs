@@ -14,4 +14,5 @@ pub(crate) fn plugins() -> Plugins {
     connect::plugins_with(connect_postgres_sink::plugins())
         .with(connect_postgres_source::plugins())
         .with(connect_s3::plugins())
+        .with(connect_schemas::plugins())
 }

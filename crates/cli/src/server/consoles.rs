@@ -50,12 +50,14 @@ pub(super) fn start_for_cluster(
     directory: &Path,
     servers: &str,
     command_config: Option<&Path>,
+    registry_url: Option<&str>,
     port: u16,
 ) -> Result<String> {
     stop_for_cluster(directory)?;
     let mut words = vec![OsString::from("klamm")];
     words.extend(arguments(servers, port));
     words.extend(command_config.into_iter().flat_map(|it| ["--command-config".into(), it.into()]));
+    words.extend(registry_url.map(|url| format!("--schema-registry={url}").into()));
     let launch = Launch {
         kind: "console",
         program: env::current_exe().context("find program")?,

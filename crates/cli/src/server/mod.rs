@@ -33,6 +33,7 @@ mod status;
 mod stop;
 pub(crate) mod stop_workers;
 pub(crate) mod takeover;
+mod validation;
 
 pub(crate) use addresses::{addresses, local_brokers};
 pub(crate) use arguments::{GRAMMAR as START_GRAMMAR, StartArguments};

@@ -212,6 +212,7 @@ async fn prepare(
         tls,
         loggers,
         findings: Findings::default(),
+        schemas: super::validation::validator(&config),
     };
     Ok(Prepared { environment, config, directories, is_new })
 }

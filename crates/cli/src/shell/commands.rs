@@ -6,6 +6,7 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
+use schema::Format;
 use terminal::arguments::Grammar;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -470,6 +471,54 @@ pub(crate) const COMMANDS: &[Command] = &[
         grammar: transfer::IMPORT.grammar(),
         marks_failures: false,
         run: transfer::import,
+    },
+    Command {
+        words: &["avro-console-producer"],
+        tool: "kafka-avro-console-producer",
+        about: "Write lines of JSON to a topic in Avro.",
+        grammar: console_producer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: |call, out| console_producer::run_with_schemas(Format::Avro, call, out),
+    },
+    Command {
+        words: &["avro-console-consumer"],
+        tool: "kafka-avro-console-consumer",
+        about: "Print records in Avro as JSON.",
+        grammar: console_consumer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: console_consumer::run_with_schemas,
+    },
+    Command {
+        words: &["protobuf-console-producer"],
+        tool: "kafka-protobuf-console-producer",
+        about: "Write lines of JSON to a topic in Protobuf.",
+        grammar: console_producer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: |call, out| console_producer::run_with_schemas(Format::Protobuf, call, out),
+    },
+    Command {
+        words: &["protobuf-console-consumer"],
+        tool: "kafka-protobuf-console-consumer",
+        about: "Print records in Protobuf as JSON.",
+        grammar: console_consumer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: console_consumer::run_with_schemas,
+    },
+    Command {
+        words: &["json-schema-console-producer"],
+        tool: "kafka-json-schema-console-producer",
+        about: "Write lines of JSON to a topic in JSON Schema.",
+        grammar: console_producer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: |call, out| console_producer::run_with_schemas(Format::Json, call, out),
+    },
+    Command {
+        words: &["json-schema-console-consumer"],
+        tool: "kafka-json-schema-console-consumer",
+        about: "Print records in JSON Schema as JSON.",
+        grammar: console_consumer::SCHEMA_TOOL.grammar(),
+        marks_failures: false,
+        run: console_consumer::run_with_schemas,
     },
     Command {
         words: &["zookeeper", "start"],

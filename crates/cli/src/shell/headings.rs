@@ -62,7 +62,10 @@ pub(super) const HEADINGS: &[Heading] = &[
         names: &["storage", "log-dirs", "log *", "dump-log", "metadata-shell"],
     },
     Heading { title: "Connect commands", names: &["connect*"] },
-    Heading { title: "schema commands", names: &["schema*"] },
+    Heading {
+        title: "schema commands",
+        names: &["schema*", "avro-*", "protobuf-*", "json-schema-*"],
+    },
     Heading { title: "ZooKeeper commands", names: &["zookeeper *"] },
     Heading {
         title: "benchmark and test commands",

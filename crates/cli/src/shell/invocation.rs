@@ -204,7 +204,8 @@ fn guess(typed: &str) -> String {
     let has_word = |name: &String| {
         !word.is_empty() && name.split([' ', '-']).any(|part| part.starts_with(word))
     };
-    let with_word: Vec<_> = names().filter(has_word).collect();
+    let is_variant = |name: &String| name.contains("-console-") && !name.starts_with(word);
+    let with_word: Vec<_> = names().filter(|it| has_word(it) && !is_variant(it)).collect();
     let names = match nearest(typed, names()) {
         // `consume` is no misspelling of `console`.
         Some(command) if with_word.is_empty() || with_word.contains(&command) => vec![command],

@@ -23,9 +23,9 @@ mod transformation;
 
 pub use async_trait::async_trait;
 pub use bytes::Bytes;
-pub use client::{OffsetAndMetadata, TimestampType, TopicPartition, Uuid};
+pub use client::{Header as RawHeader, OffsetAndMetadata, TimestampType, TopicPartition, Uuid};
 pub use connector::Connector;
-pub use converter::{Converter, ConverterRole};
+pub use converter::{Converter, ConverterRole, Preparation};
 pub use error::{Error, ErrorKind, Result};
 pub use file_access::FileAccess;
 pub use plugins::{Factory, Plugin, Plugins};

@@ -13,6 +13,7 @@ mod produce;
 mod quotas;
 mod records;
 mod replica_map;
+mod schemas;
 mod session;
 mod topics;
 mod transactions;
@@ -45,6 +46,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/connector", Class::View, connectors::describe),
         Route::get("/api/connector/plugins", Class::View, connectors::plugins),
         Route::post("/api/connector/config", Class::RecordsChange, connectors::config),
+        Route::get("/api/schemas", Class::View, schemas::list),
+        Route::get("/api/schema", Class::View, schemas::describe),
         Route::post("/api/records/search", Class::Records, records::search),
         Route::get("/api/records/follow", Class::Records, records::follow),
         Route::get("/api/records/export", Class::Records, records::export),

@@ -3,6 +3,7 @@
 use axum::Json;
 use axum::extract::{DefaultBodyLimit, Query};
 use bytes::Bytes;
+use schema::Part;
 use serde::Deserialize;
 use terminal::measures::count_of;
 
@@ -10,7 +11,7 @@ use super::records::RecordQuery;
 use crate::audit;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
-use crate::records::{Import, Layout, Produced, produce};
+use crate::records::{Import, Layout, Produced, encode, produce};
 
 pub(super) const BODY_LIMIT: DefaultBodyLimit = DefaultBodyLimit::max(16 << 20);
 
@@ -28,17 +29,29 @@ pub(super) struct Destination {
 }
 
 #[derive(Deserialize)]
-pub(super) struct LayoutQuery {
+#[serde(rename_all = "camelCase")]
+pub(super) struct InputQuery {
     layout: Layout,
+    /// Whether keys are JSON, which is encoded with the latest version of the topic's subject.
+    #[serde(default)]
+    encodes_keys: bool,
+    #[serde(default)]
+    encodes_values: bool,
 }
 
 pub(super) async fn upload(
     caller: Caller,
     Query(destination): Query<Destination>,
-    Query(LayoutQuery { layout }): Query<LayoutQuery>,
+    Query(input): Query<InputQuery>,
     body: Bytes,
 ) -> Result<Json<Produced>> {
-    let import = Import::parse(&destination.topic, layout, &body).map_err(ApiError::bad_request)?;
+    let import = Import::parse(&destination.topic, input.layout, &body);
+    let mut import = import.map_err(ApiError::bad_request)?;
+    for part in [Part::Key, Part::Value] {
+        if part.choose(input.encodes_keys, input.encodes_values) {
+            encode(caller.schema_registry()?, &mut import.records, part).await?;
+        }
+    }
     let action = format!("Produce {}", count_of(import.records.len(), "record"));
     write(&caller, &action, destination, import).await
 }

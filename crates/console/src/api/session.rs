@@ -30,6 +30,7 @@ pub(super) async fn describe(State(app): State<Arc<App>>, headers: HeaderMap) ->
             "connectionOptions": settings.connection_options(),
             "canChange": settings.allows_changes,
             "canReadRecords": settings.allows_records,
+            "hasSchemas": settings.schema_registry.is_some(),
             "hasConnect": settings.connect.is_some(),
         }),
     })

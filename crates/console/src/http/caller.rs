@@ -32,6 +32,11 @@ impl Caller {
         }
         Ok(connect)
     }
+
+    pub(crate) fn schema_registry(&self) -> Result<&schema::Registry> {
+        let absent = || ApiError::not_found("the console was started without --schema-registry");
+        self.settings.schema_registry.as_ref().ok_or_else(absent)
+    }
 }
 
 impl Deref for Caller {

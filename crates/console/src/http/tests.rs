@@ -31,6 +31,7 @@ pub(crate) fn settings_for(cluster: &TcpListener) -> Settings {
         client_properties: Properties::new(),
         command_config: None,
         shares_login: false,
+        schema_registry: None,
         connect: None,
         allows_changes: true,
         allows_records: true,

@@ -42,7 +42,7 @@ impl Columns {
     pub(super) fn cells(
         &self,
         record: &RecordView<'_>,
-        decoders: Decoders,
+        decoders: &Decoders,
     ) -> Vec<Option<Vec<u8>>> {
         let cell = |column: &Column| {
             let (bytes, reading) = if column.is_in_key {
@@ -70,7 +70,7 @@ mod tests {
         let names = json!(["id", "a[*].b", "c", "key:id", "absent"]);
         let columns = Columns::parse(&names.to_string()).unwrap();
         let record = NewRecord { key: Some(br#"{"id":1e400}"#), ..record(0, value) };
-        let cells = with_entry(record, |entry| columns.cells(&entry.record, Decoders::default()));
+        let cells = with_entry(record, |entry| columns.cells(&entry.record, &Decoders::default()));
         let texts = ["9007199254740993", "1.50, Köln", "NaN", "1e400"];
         assert_eq!(cells[..4], texts.map(|text| Some(text.as_bytes().to_vec())));
         assert!(cells[4].is_none());

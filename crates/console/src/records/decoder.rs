@@ -5,12 +5,16 @@
 //! - A decoder accounts for every byte or reports a mismatch, and it rounds no number.
 //! - Every result has a label, which ends in a question mark if the format was guessed.
 
+use std::sync::Arc;
+
 use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 use protocol::java_number::{double, float};
 use protocol::records::RecordView;
+use schema::{Part, Registry};
 use serde::Deserialize;
 
 use super::json_text::split_prefix;
+use super::schemas::SchemaDecoder;
 
 /// The times that a guess takes for those of a window: the years 2001 to 2099.
 const LIKELY_TIMES_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
@@ -41,13 +45,15 @@ pub(super) enum Decoder {
 }
 
 /// The decoders for the records of a topic, as query parameters.
-#[derive(Debug, Clone, Copy, Default, Deserialize)]
+#[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
 pub(crate) struct Decoders {
-    pub(super) key_decoder: Decoder,
-    pub(super) value_decoder: Decoder,
+    key_decoder: Decoder,
+    value_decoder: Decoder,
     #[serde(skip)]
-    pub(super) log: Option<CoordinatorLog>,
+    log: Option<CoordinatorLog>,
+    #[serde(skip)]
+    schemas: Option<Arc<SchemaDecoder>>,
 }
 
 /// The result of a decoder.
@@ -69,6 +75,19 @@ pub(super) struct Decoded<'a> {
 }
 
 impl Decoders {
+    pub(super) fn new(key_decoder: Decoder, value_decoder: Decoder) -> Self {
+        Self { key_decoder, value_decoder, ..Self::default() }
+    }
+
+    pub(crate) fn with_registry(self, registry: Option<&Registry>) -> Self {
+        Self { schemas: registry.map(|it| Arc::new(SchemaDecoder::new(it))), ..self }
+    }
+
+    /// The reason why some records with a schema were not decoded.
+    pub(super) fn failure(&self) -> Option<schema::Error> {
+        self.schemas.as_ref()?.failure()
+    }
+
     /// Adds the format of the topic, if a coordinator writes it.
     pub(crate) fn for_topic(self, topic: &str) -> Self {
         let log = match topic {
@@ -80,8 +99,11 @@ impl Decoders {
         Self { log, ..self }
     }
 
-    pub(super) fn key<'a>(self, record: &RecordView<'a>) -> Reading<'a> {
+    pub(super) fn key<'a>(&self, record: &RecordView<'a>) -> Reading<'a> {
         let Some(key) = record.key else { return Reading::Raw(None) };
+        if let Some(reading) = self.with_schema(record, Part::Key) {
+            return reading;
+        }
         match (self.key_decoder, self.log) {
             (Decoder::Auto, Some(log)) => coordinated(log, key, None),
             (Decoder::Auto, None) => guess_window(key).map_or_else(|| guess(key), Reading::Decoded),
@@ -89,14 +111,31 @@ impl Decoders {
         }
     }
 
-    pub(super) fn value<'a>(self, record: &RecordView<'a>) -> Reading<'a> {
+    pub(super) fn value<'a>(&self, record: &RecordView<'a>) -> Reading<'a> {
         let Some(value) = record.value else { return Reading::Raw(None) };
+        if let Some(reading) = self.with_schema(record, Part::Value) {
+            return reading;
+        }
         match (self.value_decoder, self.log) {
             (Decoder::Auto, Some(log)) => {
                 coordinated(log, record.key.unwrap_or_default(), Some(value))
             }
             (decoder, _) => decoder.read(value),
         }
+    }
+
+    /// None unless the registry has the schema of this part.
+    fn with_schema(&self, record: &RecordView<'_>, part: Part) -> Option<Reading<'static>> {
+        let (schemas, bytes) = (self.schemas.as_ref()?, part.choose(record.key, record.value)?);
+        let named = record.headers().filter(|it| it.key == part.header().as_bytes());
+        let header = named.last().and_then(|it| it.value);
+        let is_likely = || split_schema(bytes).is_some_and(|it| LIKELY_SCHEMA_IDS.contains(&it.0));
+        let has_id = match part.choose(self.key_decoder, self.value_decoder) {
+            Decoder::Auto => self.log.is_none() && (header.is_some() || is_likely()),
+            decoder => decoder == Decoder::Schema,
+        };
+        let (label, text) = has_id.then(|| schemas.decode(bytes, header))??;
+        Some(labelled(label, text))
     }
 }
 

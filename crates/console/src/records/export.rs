@@ -97,6 +97,7 @@ impl Export {
                     piece.len() < PIECE_BYTES
                 });
                 let walked = walked.map_err(|error| unreadable(partition, error))?;
+                self.filter.check_schemas()?;
                 range.start = walked.next_offset;
                 let fitting = walked.bytes.saturating_mul(PIECE_BYTES) / piece.len().max(1);
                 self.fetch_bytes = fitting.clamp(FETCH_BYTES_MIN, FETCH_BYTES_MAX);

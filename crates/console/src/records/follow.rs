@@ -90,6 +90,7 @@ impl Follow {
                 Ok(Some(Ok(Event::Fetched(leader, fetched)))) => {
                     self.busy_leaders.remove(&leader);
                     self = self.on_fetched(fetched).await?;
+                    self.tail.filter.check_schemas()?;
                 }
                 Ok(Some(Ok(Event::Refreshed(reader, positions)))) => {
                     self.reader = reader?;

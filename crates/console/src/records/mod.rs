@@ -1,7 +1,8 @@
 //! Reading, searching, exporting and producing records.
 //!
-//! `chunk`, `decoder`, `filter`, `columns`, `page`, `tail`, `formats` and `import` are pure.
-//! `reader` fetches, and `search`, `follow` and `export` connect it to them.
+//! `chunk`, `decoder`, `filter`, `columns`, `page`, `tail`, `formats` and `import` are pure, but
+//! for the look-ups of `schemas`. `reader` fetches, and `search`, `follow` and `export`
+//! connect it to them.
 //!
 //! Invariants:
 //! - Reading joins no group and commits no offset. Neither reading nor producing creates a topic.
@@ -22,6 +23,7 @@ mod produce;
 mod ranges;
 mod reader;
 mod row;
+mod schemas;
 mod search;
 mod selection;
 mod tail;
@@ -37,5 +39,6 @@ pub(crate) use import::{Import, Layout};
 pub(crate) use produce::{Produced, produce};
 pub(crate) use reader::{Reader, decode};
 pub(crate) use row::Details;
+pub(crate) use schemas::encode;
 pub(crate) use search::Search;
 pub(crate) use selection::Selection;

@@ -87,13 +87,13 @@ struct DecodedText {
 }
 
 impl Row {
-    pub(super) fn preview(entry: &Entry<'_>, decoders: Decoders, columns: &Columns) -> Self {
+    pub(super) fn preview(entry: &Entry<'_>, decoders: &Decoders, columns: &Columns) -> Self {
         let field = |cell: Option<Vec<u8>>| cell.map(|it| Content::new(&it, PREVIEW_BYTES));
         let fields = columns.cells(&entry.record, decoders).into_iter().map(field).collect();
         Self { fields, ..Self::new(entry, decoders, PREVIEW_BYTES) }
     }
 
-    fn new(entry: &Entry<'_>, decoders: Decoders, bytes_max: usize) -> Self {
+    fn new(entry: &Entry<'_>, decoders: &Decoders, bytes_max: usize) -> Self {
         let Entry { partition, batch, record, state } = entry;
         // The key and value of a marker are not in the format of the topic.
         let (key, value) = if state.is_control() {
@@ -116,7 +116,7 @@ impl Row {
 }
 
 impl Details {
-    pub(crate) fn new(entry: &Entry<'_>, decoders: Decoders) -> Self {
+    pub(crate) fn new(entry: &Entry<'_>, decoders: &Decoders) -> Self {
         let mut spare_bytes = LONG_HEADERS_BYTES;
         let headers = entry.record.headers().take(HEADER_COUNT_MAX).map(|header| {
             let bytes_max = HEADER_BYTES + spare_bytes;
@@ -183,7 +183,7 @@ mod tests {
     use crate::records::test_log::{record, with_entry};
 
     fn details_of(record: NewRecord<'_>) -> Value {
-        json!(with_entry(record, |entry| Details::new(entry, Decoders::default())))
+        json!(with_entry(record, |entry| Details::new(entry, &Decoders::default())))
     }
 
     #[test]

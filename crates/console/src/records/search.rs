@@ -79,6 +79,7 @@ impl Search {
                 self
             })
             .await?;
+            self.page.filter.check_schemas()?;
         }
         Ok(self)
     }

@@ -36,6 +36,8 @@ pub(crate) struct Selection {
     value_decoder: Decoder,
     /// A JSON array of the paths of fields.
     columns: Option<String>,
+    #[serde(skip)]
+    pub(crate) schema_registry: Option<schema::Registry>,
 }
 
 impl Selection {
@@ -43,8 +45,8 @@ impl Selection {
         let mut filter = Filter::parse(self.filter.as_deref().unwrap_or("[]"), self.committed)
             .map_err(ApiError::bad_request)?;
         (filter.since_ms, filter.until_ms) = (self.since, self.until);
-        let Self { key_decoder, value_decoder, .. } = *self;
-        filter.decoders = Decoders { key_decoder, value_decoder, log: None }.for_topic(&self.topic);
+        let decoders = Decoders::new(self.key_decoder, self.value_decoder).for_topic(&self.topic);
+        filter.decoders = decoders.with_registry(self.schema_registry.as_ref());
         Ok(filter)
     }
 

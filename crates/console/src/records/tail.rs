@@ -22,7 +22,7 @@ const BACKLOG_OFFSETS_MAX: i64 = 100_000;
 const OPEN_TRANSACTION_COUNT_MAX: usize = 1000;
 
 pub(super) struct Tail {
-    filter: Filter,
+    pub(super) filter: Filter,
     columns: Columns,
     /// The next offset of each partition.
     pub(super) positions: BTreeMap<i32, i64>,
@@ -128,7 +128,7 @@ impl Tail {
             update.rows.pop_front();
             update.skipped += 1;
         }
-        update.rows.push_back(Row::preview(entry, self.filter.decoders, &self.columns));
+        update.rows.push_back(Row::preview(entry, &self.filter.decoders, &self.columns));
     }
 }
 

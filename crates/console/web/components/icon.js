@@ -15,6 +15,7 @@ const PATHS = {
   layers: "M8 2l6 3-6 3-6-3zM2 8l6 3 6-3M2 11l6 3 6-3",
   group: "M6 2h4v3.5H6zM1.5 10.5h4V14h-4zM10.5 10.5h4V14h-4zM8 5.5V8M3.5 10.5V8h9v2.5",
   commit: "M8 5a3 3 0 1 0 0 6 3 3 0 0 0 0-6zM1.5 8H5M11 8h3.5",
+  braces: "M6 2.5H5L4 3.5V7L2.5 8 4 9v3.5l1 1h1M10 2.5h1l1 1V7l1.5 1L12 9v3.5l-1 1h-1",
   plug: "M6 1.5V5M10 1.5V5M4 5h8v2.5a4 4 0 0 1-8 0zM8 11.5v3",
   gauge: "M3 13a6 6 0 1 1 10 0zM8 10l3-4",
   lock: "M3 7h10v7H3zM5 7V5a3 3 0 0 1 6 0v2",

@@ -14,6 +14,7 @@ export const session = {
   canChange: false,
   canReadRecords: false,
   hasConnect: false,
+  hasSchemas: false,
 };
 
 export async function loadSession() {

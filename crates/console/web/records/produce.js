@@ -16,6 +16,7 @@ import { toast } from "../components/toast.js";
 import { post, request, url } from "../lib/api.js";
 import { h, plain } from "../lib/dom.js";
 import { bytes, countOf } from "../lib/format.js";
+import { session } from "../lib/session.js";
 
 /** The server's limit. */
 const UPLOAD_BYTES_MAX = 16 * 2 ** 20;
@@ -43,6 +44,9 @@ export function produceDialog(topic, onProduced) {
   const file = h("input", { type: "file", required: true });
   const upload = field("File", file, `At most ${bytes(UPLOAD_BYTES_MAX)}.`);
   const placement = placementFields();
+  const [keys, values] = ["key", "value"].map((part) =>
+    checkbox(`Encode JSON with the latest schema of the topic's ${part}s`),
+  );
   const fields = [
     fieldRow(field("Source", source), placement.partition),
     dependent(source, {
@@ -51,6 +55,7 @@ export function produceDialog(topic, onProduced) {
       whole: upload,
       jsonl: [upload, placement.originals],
     }),
+    session.hasSchemas && [keys.element, values.element],
   ];
   formDialog({ title: `Produce to ${plain(topic)}`, verb: "Produce" }, fields, submit);
 
@@ -67,7 +72,13 @@ export function produceDialog(topic, onProduced) {
         `the file is larger than ${bytes(UPLOAD_BYTES_MAX)}; use klamm console-producer`,
       );
     }
-    const params = { topic, layout: isTyped ? "jsonl" : source.value, ...placement.read() };
+    const params = {
+      topic,
+      layout: isTyped ? "jsonl" : source.value,
+      encodesKeys: keys.input.checked,
+      encodesValues: values.input.checked,
+      ...placement.read(),
+    };
     const response = await request(url("/api/records/produce", params), { method: "POST", body });
     report(await response.json());
     onProduced();

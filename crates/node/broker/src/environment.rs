@@ -5,6 +5,7 @@ use crate::clock::Clock;
 use crate::findings::Findings;
 use crate::loggers::Loggers;
 use crate::random::Random;
+use crate::schemas::SchemaValidator;
 use net::connector::Connector;
 use net::timers::Timers;
 use net::transport::Transport;
@@ -37,6 +38,8 @@ pub struct Environment {
     pub loggers: Arc<dyn Loggers>,
     /// The problems that the node reports to health checks.
     pub findings: Findings,
+    /// None without a usable `confluent.schema.registry.url`.
+    pub schemas: Option<Arc<dyn SchemaValidator>>,
 }
 
 impl Environment {

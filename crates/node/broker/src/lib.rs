@@ -40,6 +40,7 @@ pub mod random;
 mod read_mostly;
 pub mod replica_metadata;
 mod replication;
+pub mod schemas;
 mod shares;
 mod signal;
 mod telemetry;

@@ -11,6 +11,7 @@ use crate::client_keys::unknown_topic_key_message;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::key::ConfigKey;
 use crate::keys::{broker_key, topic_key, topic_keys, topic_synonyms};
+use crate::schemas::{SchemaValidation, SubjectRule};
 use crate::settings::Settings;
 use crate::value::Value;
 
@@ -20,6 +21,7 @@ pub struct TopicConfig {
     pub log: LogConfig,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
+    pub schemas: SchemaValidation,
 }
 
 /// The configuration of topics without values of their own, computed once for all of them.
@@ -255,9 +257,20 @@ impl TopicValues {
     }
 
     fn config(&self) -> TopicConfig {
+        let rule = |switch, strategy| {
+            SubjectRule::from_class(self.text(strategy)).filter(|_| self.boolean(switch))
+        };
         TopicConfig {
             log: self.log_config(),
             min_insync_replicas: i32::try_from(self.integer("min.insync.replicas")).unwrap_or(1),
+            schemas: SchemaValidation {
+                key: rule("confluent.key.schema.validation", "confluent.key.subject.name.strategy"),
+                value: rule(
+                    "confluent.value.schema.validation",
+                    "confluent.value.subject.name.strategy",
+                ),
+                checks_payload: self.boolean("klamm.schema.payload.validation"),
+            },
         }
     }
 }

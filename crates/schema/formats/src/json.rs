@@ -10,8 +10,10 @@ use crate::{Order, Result, SchemaError};
 /// Jackson's limit.
 const DIGIT_COUNT_MAX: usize = 1000;
 
+/// A JSON value whose members keep their order, and whose numbers keep their digits.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Json {
+#[expect(missing_docs, reason = "the names are the types")]
+pub enum Json {
     Null,
     Bool(bool),
     Integer(String),
@@ -51,31 +53,38 @@ impl Json {
         })
     }
 
-    pub(crate) fn text(text: impl Into<String>) -> Self {
+    /// A string.
+    pub fn text(text: impl Into<String>) -> Self {
         Self::Text(text.into())
     }
 
-    pub(crate) fn double(number: f64) -> Self {
+    /// A number as Java prints it.
+    pub fn double(number: f64) -> Self {
         Self::Decimal(java::number::double(number))
     }
 
-    pub(crate) fn members(&self) -> &[(String, Self)] {
+    /// The members of an object; none of any other value.
+    pub fn members(&self) -> &[(String, Self)] {
         if let Self::Object(members) = self { members } else { &[] }
     }
 
-    pub(crate) fn get(&self, name: &str) -> Option<&Self> {
+    /// A member of an object.
+    pub fn get(&self, name: &str) -> Option<&Self> {
         self.members().iter().find(|(key, _)| key == name).map(|(_, value)| value)
     }
 
-    pub(crate) fn as_str(&self) -> Option<&str> {
+    /// The content of a string.
+    pub fn as_str(&self) -> Option<&str> {
         if let Self::Text(text) = self { Some(text) } else { None }
     }
 
-    pub(crate) fn as_array(&self) -> Option<&[Self]> {
+    /// The elements of an array.
+    pub fn as_array(&self) -> Option<&[Self]> {
         if let Self::Array(elements) = self { Some(elements) } else { None }
     }
 
-    pub(crate) fn as_integer<T: std::str::FromStr>(&self) -> Option<T> {
+    /// An integer, if it fits into the type.
+    pub fn as_integer<T: std::str::FromStr>(&self) -> Option<T> {
         if let Self::Integer(digits) = self { digits.parse().ok() } else { None }
     }
 
@@ -107,6 +116,14 @@ impl Json {
             Self::Object(members) => Self::Object(members_in_order(members, order)),
             other => other.clone(),
         }
+    }
+}
+
+impl std::str::FromStr for Json {
+    type Err = SchemaError;
+
+    fn from_str(text: &str) -> Result<Self> {
+        Self::parse(text, Dialect::Standard)
     }
 }
 

@@ -1,27 +1,37 @@
 //! Avro, Protobuf and JSON Schema as a schema registry sees them: validity, references, the
-//! canonical text that identifies a schema, and compatibility.
+//! canonical text that identifies a schema, and compatibility. Also their data: its framing in
+//! records, and its conversion to and from JSON.
 //!
 //! Not the job of this crate: subjects, versions and ids, and any I/O. It never fetches a `$ref`
 //! or opens an import.
 //!
 //! Invariants:
 //! - The canonical text of a schema parses to a schema with the same canonical text.
-//! - Time and stack are bounded for any input. A schema or comparison beyond the limits is refused.
+//! - Time and stack are bounded for any input. What exceeds the limits is refused.
 
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
 
-mod avro;
+pub mod avro;
 mod compatibility;
+mod data;
+mod data_error;
+mod framing;
 mod json;
 mod json_schema;
 mod limits;
 mod protobuf;
+mod varint;
 
 use std::fmt;
 
 pub use compatibility::{Incompatibility, Level};
-use json::{Dialect, Json};
+pub use data_error::DataError;
+pub use framing::{Frame, Payload, SchemaId};
+use json::Dialect;
+pub use json::Json;
+pub use prost_reflect;
+pub use protobuf::{is_built_in as is_built_in_import, message_indexes};
 
 /// The language of a schema.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -34,6 +44,16 @@ pub enum Format {
     Json,
     /// Protocol Buffers, `proto2` and `proto3`.
     Protobuf,
+}
+
+/// The form of the JSON for a payload.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Notation {
+    /// That of the format's specification: Avro's unions name their branch, and Protobuf's fields
+    /// are in camel case.
+    Standard,
+    /// Unions show only their value, decimals are numbers, and fields have the schema's names.
+    Plain,
 }
 
 /// A directly or transitively referenced schema.

@@ -197,7 +197,11 @@ impl Registry {
     }
 
     /// Also returns the revision of the store that it has used.
-    async fn evaluate(&self, request: &Arc<Request>, deadline: Instant) -> (u64, ApiResult<Outcome>) {
+    async fn evaluate(
+        &self,
+        request: &Arc<Request>,
+        deadline: Instant,
+    ) -> (u64, ApiResult<Outcome>) {
         let evaluate = |store: Store, policy: &Policy, request: &Request| {
             (store.revision, api::handle(&store, policy, request))
         };
@@ -205,7 +209,10 @@ impl Registry {
             return evaluate(self.topic.snapshot(), &self.policy, request);
         };
         let Ok(permit) = timeout_at(deadline, Arc::clone(evaluations).acquire_owned()).await else {
-            return (0, Err(ApiError::new(OPERATION_TIMEOUT, "The registry is busy with other schemas")));
+            return (
+                0,
+                Err(ApiError::new(OPERATION_TIMEOUT, "The registry is busy with other schemas")),
+            );
         };
         let (store, policy, request) =
             (self.topic.snapshot(), Arc::clone(&self.policy), Arc::clone(request));

@@ -234,6 +234,7 @@ impl Machines {
             tls: Handle::current(),
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
+            schemas: None,
         };
         let (stop, stopping) = oneshot::channel();
         let task = spawn(live(environment, machine.file.clone(), stopping, Arc::clone(&is_ready)));

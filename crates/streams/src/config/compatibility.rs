@@ -39,7 +39,7 @@ const WITHOUT_EFFECT: [(&[&str], &str); 9] = [
     ),
     (
         &["schema.registry.", "basic.auth.", "bearer.auth.", "auto.register.schemas"],
-        "no built-in serde uses a schema registry; implement Serde for such types",
+        "it needs schema.registry.url, and the feature `schemas` of klamm-streams",
     ),
     (&["rocksdb."], "stores do not use RocksDB; see statestore.memory.max.bytes"),
     (&["metric.", "metrics.", "built.in.metrics."], "read metrics with Instance::metrics"),

@@ -19,6 +19,7 @@ use crate::handler::{Handler, Handlers, Response};
 use crate::limits::Limits;
 use crate::metrics::{Level, MetricsSettings};
 use crate::processor::Timestamps;
+use crate::serdes::schemas::Schemas;
 use crate::task::TaskSettings;
 
 /// Java's limits for `client.tag.`, which keep subscriptions small.
@@ -61,6 +62,7 @@ pub(crate) struct Settings {
     pub(crate) is_default_store_in_memory: bool,
     /// `topology.optimization`, which must agree with the topology.
     pub(crate) optimization: Option<String>,
+    pub(crate) schemas: Schemas,
     /// One message for each key that is unknown or has no effect.
     pub(crate) warnings: Vec<String>,
     clients: Clients,
@@ -74,6 +76,7 @@ impl Settings {
             return Err(invalid("application.id", &id, reason));
         }
         compatibility::refuse_unsupported(values)?;
+        let schemas = Schemas::read(&mut values.unread, application_id)?;
         let guarantees = [("at_least_once", false), ("exactly_once_v2", true)];
         let is_exactly_once = values.choice("processing.guarantee", &guarantees)? == Some(true);
         let commit_interval_ms = if is_exactly_once { 100 } else { 30_000 };
@@ -107,6 +110,7 @@ impl Settings {
             client_id,
             is_default_store_in_memory: is_default_store_in_memory(values)?,
             optimization: values.text(crate::optimization::KEY),
+            schemas,
             warnings: Vec::new(),
             clients,
         };

@@ -151,7 +151,7 @@ fn unknown_keys_and_keys_without_effect_are_warnings() {
         ("metric.reporters", "has no effect"),
         ("consumer.enable.auto.commit", "has no effect"),
         ("producer.send.buffer.bytes", "has no effect"),
-        ("schema.registry.url", "has no effect"),
+        ("basic.auth.user.info", "has no effect"),
         ("ssl.truststore.location", "has no effect: security.protocol does not use SSL"),
         ("sasl.username", "is not a known key; it is librdkafka's"),
         ("security.protocl", "is not a known key"),

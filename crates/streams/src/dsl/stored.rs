@@ -261,8 +261,11 @@ impl<K: Serde, In: Data, V: Serde> Updater<K, In, V> {
         let store: VersionedKeyValueStore<K, V> = context.store(&self.emitter.store)?;
         let latest = store.get(&record.key)?.map(Timestamped::from);
         let Some(mut record) = (self.update)(record, latest, context)? else { return Ok(()) };
-        let result =
-            store.put_bytes(&record.key, encode_stored(&record.value.new)?, record.timestamp)?;
+        let result = store.put_bytes(
+            &record.key,
+            encode_stored(&self.emitter.store, &record.value.new)?,
+            record.timestamp,
+        )?;
         if result == PutResult::Expired {
             context.drop_record(DropReason::Late, || {
                 format!("timestamp {} is older than the history retention", record.timestamp)

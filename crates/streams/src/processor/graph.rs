@@ -243,6 +243,9 @@ impl Graph {
 
     /// As [`Self::handle`], with the handler of another stage.
     pub(crate) fn handle_as(&mut self, stage: Stage, index: usize, error: Error) -> Result<()> {
+        if crate::serdes::schemas::has_failed() {
+            return Err(self.fail(index, error));
+        }
         let failure = Failure {
             error: error.at(self.location(index)),
             key: self.input.0.clone(),

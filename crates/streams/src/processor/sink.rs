@@ -13,6 +13,7 @@ use super::context::Context;
 use super::graph::{NodeFactory, node_factory};
 use crate::error::{Error, ErrorKind, Location, Result, catch_panic};
 use crate::record::{Record, copy_for_output};
+use crate::serdes::schemas::in_output;
 use crate::serdes::{Serde, encode_into};
 
 /// The options of a sink.
@@ -121,17 +122,15 @@ impl<K: Serde, V: Serde> Processor<K, V> for Sink<K, V> {
     type Value = ();
 
     fn process(&mut self, record: Record<K, V>, context: &mut Context<(), ()>) -> Result<()> {
-        let serialized = client::Record {
-            topic: match &self.topic {
-                SinkTopic::Static(topic) => Arc::clone(topic),
-                SinkTopic::Dynamic(extractor) => extractor(&record).into(),
-            },
-            partition: None,
-            timestamp: Some(record.timestamp),
-            key: self.serialize(&record.key)?,
-            value: self.serialize(&record.value)?,
-            headers: record.headers.to_vec(),
+        let topic = match &self.topic {
+            SinkTopic::Static(topic) => Arc::clone(topic),
+            SinkTopic::Dynamic(extractor) => extractor(&record).into(),
         };
+        let mut headers = record.headers.to_vec();
+        let key = in_output(&topic, true, &mut headers, || self.serialize(&record.key))?;
+        let value = in_output(&topic, false, &mut headers, || self.serialize(&record.value))?;
+        let timestamp = Some(record.timestamp);
+        let serialized = client::Record { topic, partition: None, timestamp, key, value, headers };
         context.graph.meter.on_produced(context.index, &serialized);
         let location = context.graph.location(context.index);
         let mut output = Output::new(serialized, OutputKind::Sink(location));

@@ -10,19 +10,26 @@ use tokio::time::timeout;
 
 use crate::blocking::Blocking;
 use crate::error::{Error, Result};
+use crate::serdes::schemas::Schemas;
 
 const SLOW_JOB: Duration = Duration::from_millis(100);
 
 pub(super) struct Executor {
     permits: Semaphore,
     pub(super) blocking: Blocking,
+    pub(super) schemas: Schemas,
     /// Each running job holds a receiver.
     jobs: watch::Sender<()>,
 }
 
 impl Executor {
-    pub(super) fn new(thread_count: usize, blocking: Blocking) -> Self {
-        Self { permits: Semaphore::new(thread_count), blocking, jobs: watch::Sender::new(()) }
+    pub(super) fn new(thread_count: usize, blocking: Blocking, schemas: Schemas) -> Self {
+        Self {
+            permits: Semaphore::new(thread_count),
+            blocking,
+            schemas,
+            jobs: watch::Sender::new(()),
+        }
     }
 
     /// If this future is dropped, the job may still run. A panic of the job is an error.
@@ -40,10 +47,10 @@ impl Executor {
         watchdog: impl Future<Output = Error>,
     ) -> Result<T> {
         let permit = self.permits.acquire().await;
-        let registration = self.jobs.subscribe();
+        let (registration, schemas) = (self.jobs.subscribe(), self.schemas.clone());
         let mut running = self.blocking.spawn(move || {
             let _registration = registration;
-            job()
+            schemas.run_job(job)
         });
         let finished = timeout(SLOW_JOB, &mut running).await;
         drop(permit);
@@ -72,7 +79,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_job_that_blocks_does_not_hold_up_the_next() {
-        let executor = Executor::new(1, Blocking::Threads);
+        let executor = Executor::new(1, Blocking::Threads, Schemas::default());
         let (sender, receiver) = std::sync::mpsc::channel();
         let slow = executor.run(move || Ok(receiver.recv().unwrap()));
         let next = executor.run(move || sender.send(7).map_err(Error::processing));

@@ -118,7 +118,8 @@ impl Topology {
             tracing::warn!("{warning}");
         }
         let plan = Arc::new(Plan::new(self)?);
-        let executor = Executor::new(settings.thread_count, blocking.clone());
+        let executor =
+            Executor::new(settings.thread_count, blocking.clone(), settings.schemas.clone());
         let of_job = Arc::clone(&plan);
         let open = move || {
             let directory = Box::new(open_directory(&settings, &of_job.topology.application_id)?);
@@ -231,6 +232,7 @@ async fn supervise(shared: Arc<Shared>, starting: Rebalancing) {
         () = status.stopping() => {}
         Err(error) = serve(&shared, &mut threads, &mut background, starting) => status.fail(error),
     }
+    shared.executor.schemas.stop_retries();
     let deadline = Instant::now() + CLOSE_TIMEOUT;
     while let Some(ended) = threads.join_next().await {
         if let Err(panic) = ended {

@@ -6,6 +6,10 @@ mod collections;
 mod finite;
 mod json;
 mod primitives;
+#[cfg_attr(not(feature = "schemas"), path = "no_schemas.rs")]
+pub(crate) mod schemas;
+
+use std::sync::Arc;
 
 use client::ConsumerRecord;
 
@@ -31,6 +35,7 @@ pub use primitives::Bytes;
 /// | [`Bytes`] | unchanged, null included | `Serdes.Bytes()` |
 /// | `()` | null | `Serdes.Void()` |
 /// | `Option<T>` | null, or those of `T` | any |
+/// | `Avro<T>` and the others of the feature `schemas` | a schema id and the data | Confluent's |
 /// | `serde_json::Value`, and any type that is [`Json`] | JSON | a JSON serde, such as Jackson's |
 ///
 /// Null is a deserialization error for all types but `Option`, `Bytes` and `()`. Keys are compared
@@ -132,8 +137,8 @@ pub(crate) fn encode<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
 
 /// As [`encode`], for a value in a store. One that cannot be read back would fail every later
 /// record of its key, so it fails now.
-pub(crate) fn encode_stored<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
-    let bytes = encode(value)?;
+pub(crate) fn encode_stored<T: Serde>(store: &Arc<str>, value: &T) -> Result<Option<Vec<u8>>> {
+    let bytes = schemas::in_store(store, false, || encode(value))?;
     if let Some(Err(cause)) =
         bytes.as_deref().filter(|_| !T::IS_ALWAYS_READABLE).map(T::deserialize)
     {
@@ -141,6 +146,11 @@ pub(crate) fn encode_stored<T: Serde>(value: &T) -> Result<Option<Vec<u8>>> {
         return Err(Error::new(ErrorKind::Serialization, message));
     }
     Ok(bytes)
+}
+
+/// As [`encode`], for a key in a store.
+pub(crate) fn encode_stored_key<T: Serde>(store: &Arc<str>, key: &T) -> Result<Option<Vec<u8>>> {
+    schemas::in_store(store, true, || encode(key))
 }
 
 /// Appends the bytes of a key or value that is not null.
@@ -152,9 +162,10 @@ pub(crate) fn encode_into<T: Serde>(value: &T, out: &mut Vec<u8>) -> Result<()> 
 
 /// Decodes a record of a topic.
 pub(crate) fn decode_record<K: Serde, V: Serde>(record: &ConsumerRecord) -> Result<Record<K, V>> {
+    let ConsumerRecord { topic, key, value, headers, .. } = record;
     Ok(Record {
-        key: decode(record.key.as_deref(), "key")?,
-        value: decode(record.value.as_deref(), "value")?,
+        key: schemas::in_input(topic, true, headers, || decode(key.as_deref(), "key"))?,
+        value: schemas::in_input(topic, false, headers, || decode(value.as_deref(), "value"))?,
         timestamp: record.timestamp,
         headers: record.headers.clone().into(),
     })

@@ -156,6 +156,10 @@ impl StoreAccess {
         Ok(S::new(Self { store: store.clone(), origin }))
     }
 
+    pub(crate) fn name(&self) -> &Arc<str> {
+        &self.store.spec().name
+    }
+
     /// Writes an entry, or deletes the key.
     pub(crate) fn put(&self, key: Vec<u8>, entry: Option<Entry>) -> Result<()> {
         self.check(&key, entry.as_ref())?;

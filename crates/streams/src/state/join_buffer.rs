@@ -46,8 +46,9 @@ impl JoinBuffer {
     }
 
     pub(crate) fn add<K: Serde, V: Serde>(&self, record: &Record<K, V>) -> Result<()> {
-        let (key, timestamp) = (encode_key(&record.key)?, record.timestamp);
-        let (origin, new) = (self.0.origin()?.clone(), encode_stored(&record.value)?);
+        let (key, timestamp) = (encode_key(self.0.name(), &record.key)?, record.timestamp);
+        let (origin, new) =
+            (self.0.origin()?.clone(), encode_stored(self.0.name(), &record.value)?);
         let value = Buffered { time: 0, origin, prior: None, old: None, new }.encode();
         loop {
             let (sequence, may_be_used) = self.0.store.next_sequence(timestamp);

@@ -5,6 +5,7 @@
 
 use std::marker::PhantomData;
 use std::ops::{Bound, RangeBounds};
+use std::sync::Arc;
 
 use super::builder::{StoreAccess, StoreBuilder, StoreView};
 use super::format::PlainFormat;
@@ -12,7 +13,7 @@ use super::scan::Scan;
 use crate::engine::{Direction, Entry};
 use crate::error::{Error, ErrorKind, Result};
 use crate::metrics::SelectSensor;
-use crate::serdes::{Serde, decode, encode, encode_stored};
+use crate::serdes::{Serde, decode, encode_stored, encode_stored_key};
 
 /// A view of a store that maps keys to values.
 ///
@@ -47,7 +48,7 @@ impl<K: Serde, V: Serde> KeyValueStore<K, V> {
 
     /// The value of a key, with its timestamp.
     pub fn get_timestamped(&self, key: &K) -> Result<Option<Timestamped<V>>> {
-        let Some(key) = encode(key)? else { return Ok(None) };
+        let Some(key) = encode_stored_key(self.access.name(), key)? else { return Ok(None) };
         self.access.store.get(&key)?.as_ref().map(Timestamped::decode).transpose()
     }
 
@@ -58,13 +59,14 @@ impl<K: Serde, V: Serde> KeyValueStore<K, V> {
 
     /// Sets the value of a key, with a timestamp. Null deletes the key.
     pub fn put_timestamped(&self, key: &K, value: &V, timestamp: i64) -> Result<()> {
-        let entry = encode_stored(value)?.map(|value| Entry::new(value, timestamp));
-        self.access.put(encode_key(key)?, entry)
+        let entry =
+            encode_stored(self.access.name(), value)?.map(|value| Entry::new(value, timestamp));
+        self.access.put(encode_key(self.access.name(), key)?, entry)
     }
 
     /// Deletes a key.
     pub fn delete(&self, key: &K) -> Result<()> {
-        self.access.put(encode_key(key)?, None)
+        self.access.put(encode_key(self.access.name(), key)?, None)
     }
 
     /// All entries, in ascending order. The store may be changed during the iteration.
@@ -100,7 +102,10 @@ impl<K: Serde, V: Serde> KeyValueStore<K, V> {
     }
 
     fn scan(&self, keys: &impl RangeBounds<K>, direction: Direction) -> Result<Scan> {
-        let range = (encode_bound(keys.start_bound())?, encode_bound(keys.end_bound())?);
+        let range = (
+            encode_bound(self.access.name(), keys.start_bound())?,
+            encode_bound(self.access.name(), keys.end_bound())?,
+        );
         Ok(Scan::new(&self.access.store, range, direction))
     }
 
@@ -129,15 +134,15 @@ impl<V: Serde> Timestamped<V> {
 }
 
 /// The bytes of a key that is written to a store, which must not be null.
-pub(super) fn encode_key<K: Serde>(key: &K) -> Result<Vec<u8>> {
+pub(super) fn encode_key<K: Serde>(store: &Arc<str>, key: &K) -> Result<Vec<u8>> {
     let null = || Error::new(ErrorKind::Serialization, "the key of a store cannot be null");
-    encode(key)?.ok_or_else(null)
+    encode_stored_key(store, key)?.ok_or_else(null)
 }
 
-fn encode_bound<K: Serde>(bound: Bound<&K>) -> Result<Bound<Vec<u8>>> {
+fn encode_bound<K: Serde>(store: &Arc<str>, bound: Bound<&K>) -> Result<Bound<Vec<u8>>> {
     Ok(match bound {
-        Bound::Included(key) => Bound::Included(encode_key(key)?),
-        Bound::Excluded(key) => Bound::Excluded(encode_key(key)?),
+        Bound::Included(key) => Bound::Included(encode_key(store, key)?),
+        Bound::Excluded(key) => Bound::Excluded(encode_key(store, key)?),
         Bound::Unbounded => Bound::Unbounded,
     })
 }

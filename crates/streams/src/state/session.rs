@@ -41,7 +41,7 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
     /// The value of the session with exactly this start and end.
     pub fn get(&self, session: &SessionWindowed<K>) -> Result<Option<V>> {
         let Window { start, end } = session.window;
-        let key = encode_key(&session.key)?;
+        let key = encode_key(self.access.name(), &session.key)?;
         let entry = self.segments.get(&self.access.store, &key, end, start)?;
         entry.map(|entry| Ok(Timestamped::decode(&entry)?.value)).transpose()
     }
@@ -72,7 +72,7 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
         earliest_end: i64,
         latest_start: i64,
     ) -> Result<impl Iterator<Item = Result<(SessionWindowed<K>, V)>> + use<K, V>> {
-        let (key, ends) = (encode_key(key)?, earliest_end..=i64::MAX);
+        let (key, ends) = (encode_key(self.access.name(), key)?, earliest_end..=i64::MAX);
         let entries = self.segments.scan(&self.access.store, Some(&key), &ends, Direction::Forward);
         let matching =
             entries.filter(move |found| !matches!(found, Ok((at, _)) if at.suffix > latest_start));
@@ -89,10 +89,16 @@ impl<K: Serde, V: Serde> SessionStore<K, V> {
         value: Option<&V>,
     ) -> Result<PreparedWrite> {
         let timestamp = self.access.origin()?.timestamp;
-        let value = value.map_or(Ok(None), encode_stored)?;
+        let value = value.map_or(Ok(None), |it| encode_stored(self.access.name(), it))?;
         let entry = value.map(|value| Entry::new(value, timestamp));
         let Window { start, end } = session.window;
-        self.segments.prepare(&self.access, &encode_key(&session.key)?, end, start, entry)
+        self.segments.prepare(
+            &self.access,
+            &encode_key(self.access.name(), &session.key)?,
+            end,
+            start,
+            entry,
+        )
     }
 }
 

@@ -13,7 +13,7 @@ use super::format::ChangelogRecord;
 use super::key_value::{Timestamped, encode_key};
 use super::versions::{Interval, Versions};
 use crate::error::{Error, ErrorKind, Result};
-use crate::serdes::{Serde, encode, encode_stored};
+use crate::serdes::{Serde, encode_stored, encode_stored_key};
 use crate::windows::millis;
 
 /// A view of a store that maps a key and a time to the value that was valid at that time.
@@ -63,13 +63,13 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
 
     /// The version that was valid at a time. Before the history, only the latest version is found.
     pub fn get_as_of(&self, key: &K, timestamp: i64) -> Result<Option<Versioned<V>>> {
-        let Some(key) = encode(key)? else { return Ok(None) };
+        let Some(key) = encode_stored_key(self.access.name(), key)? else { return Ok(None) };
         versioned(self.versions.find(&self.access.store, &key, timestamp)?)
     }
 
     /// Adds a version, or replaces the version with this timestamp. Null is a deletion.
     pub fn put(&self, key: &K, value: &V, timestamp: i64) -> Result<PutResult> {
-        let result = self.put_bytes(key, encode_stored(value)?, timestamp)?;
+        let result = self.put_bytes(key, encode_stored(self.access.name(), value)?, timestamp)?;
         if result == PutResult::Expired {
             self.access.store.note_expired(self.access.origin()?);
         }
@@ -101,7 +101,7 @@ impl<K: Serde, V: Serde> VersionedKeyValueStore<K, V> {
     /// Returns the interval that the write splits.
     fn write(&self, key: &K, value: Option<Vec<u8>>, timestamp: i64) -> Result<Option<Interval>> {
         let origin = self.access.origin()?;
-        let (store, key) = (&self.access.store, encode_key(key)?);
+        let (store, key) = (&self.access.store, encode_key(self.access.name(), key)?);
         if timestamp < 0 {
             let name = &store.spec().name;
             let message = format!("write to store {name}: timestamp {timestamp} is negative");

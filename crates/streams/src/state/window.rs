@@ -62,7 +62,12 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
 
     /// As [`Self::get`], with the timestamp of the value.
     pub fn get_timestamped(&self, key: &K, start: i64) -> Result<Option<Timestamped<V>>> {
-        let entry = self.segments.get(&self.access.store, &encode_key(key)?, start, 0)?;
+        let entry = self.segments.get(
+            &self.access.store,
+            &encode_key(self.access.name(), key)?,
+            start,
+            0,
+        )?;
         entry.as_ref().map(Timestamped::decode).transpose()
     }
 
@@ -73,7 +78,11 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
 
     /// Sets the value in a window, with a timestamp. Null deletes it.
     pub fn put_timestamped(&self, key: &K, value: &V, start: i64, timestamp: i64) -> Result<()> {
-        self.write(key, start, encode_stored(value)?.map(|value| Entry::new(value, timestamp)))
+        self.write(
+            key,
+            start,
+            encode_stored(self.access.name(), value)?.map(|value| Entry::new(value, timestamp)),
+        )
     }
 
     /// Deletes the value in a window.
@@ -135,7 +144,7 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
         starts: &RangeInclusive<i64>,
         direction: Direction,
     ) -> Result<impl Iterator<Item = Result<(i64, Timestamped<V>)>> + use<K, V>> {
-        let key = encode_key(key)?;
+        let key = encode_key(self.access.name(), key)?;
         Ok(self.segments.scan(&self.access.store, Some(&key), starts, direction).map(|found| {
             let (key, entry) = found?;
             Ok((key.time, Timestamped::decode(&entry)?))
@@ -151,12 +160,13 @@ impl<K: Serde, V: Serde> WindowStore<K, V> {
         start: i64,
         timestamp: i64,
     ) -> Result<PreparedWrite> {
-        let entry = encode_stored(value)?.map(|value| Entry::new(value, timestamp));
-        self.segments.prepare(&self.access, &encode_key(key)?, start, 0, entry)
+        let entry =
+            encode_stored(self.access.name(), value)?.map(|value| Entry::new(value, timestamp));
+        self.segments.prepare(&self.access, &encode_key(self.access.name(), key)?, start, 0, entry)
     }
 
     fn write(&self, key: &K, start: i64, entry: Option<Entry>) -> Result<()> {
-        let (store, key) = (&self.access.store, encode_key(key)?);
+        let (store, key) = (&self.access.store, encode_key(self.access.name(), key)?);
         let sequence = loop {
             if !self.retains_duplicates {
                 break 0;

@@ -120,6 +120,7 @@ impl TestDriverBuilder {
             }
             None => (TaskSettings::default(), usize::MAX),
         };
+        crate::serdes::schemas::Schemas::use_mock(&plan.topology.application_id);
         let application = Application::start(Environment {
             plan,
             settings: TaskSettings { throttles_joins: self.throttles_joins, ..settings },

@@ -57,6 +57,8 @@ https.properties: |
   ssl.keystore.location=/run/klamm/own.pem
 connect.properties: |
   ssl.truststore.location=/run/klamm/connect-trusted.pem
+registry.properties: |
+  ssl.truststore.location=/run/klamm/registry-trusted.pem
 {{- end }}
 {{- else }}
 {{- $managed := dict }}
@@ -117,10 +119,12 @@ ssl.truststore.location: /run/klamm/own-trusted.pem
 {{- if .Values.tls.existingSecret }}
 - --tls-config=/etc/klamm/chart/https.properties
 {{- end }}
-{{- if (.Values.connect | default dict).enabled }}
-- --connect={{ $scheme }}://{{ include "klamm.fullname" . }}-connect.{{ .Release.Namespace }}.svc.{{ .Values.clusterDomain }}:8083
-{{- if .Values.tls.existingSecret }}
-- --connect-config=/etc/klamm/chart/connect.properties
+{{- range $component := without (include "klamm.clients" . | fromJsonArray) "console" }}
+{{- $option := replace "registry" "schema-registry" $component }}
+{{- $host := printf "%s-%s.%s.svc.%s" (include "klamm.fullname" $) $component $.Release.Namespace $.Values.clusterDomain }}
+- --{{ $option }}={{ $scheme }}://{{ $host }}:{{ include "klamm.clientPort" (dict "component" $component) }}
+{{- if $.Values.tls.existingSecret }}
+- --{{ $option }}-config=/etc/klamm/chart/{{ $component }}.properties
 {{- end }}
 {{- end }}
 {{- if .Values.console.tokenSecret }}
@@ -138,17 +142,20 @@ ssl.truststore.location: /run/klamm/own-trusted.pem
 {{- define "klamm.clientSecrets" -}}
 {{- $values := .root.Values }}
 {{- $own := get $values .component }}
-{{- $connect := $values.connect | default dict }}
+{{- $isConsole := eq .component "console" }}
 {{- if $values.tls.existingSecret }}
 cluster-tls: {{ include "klamm.certificates" (list $values.tls.existingSecret "tls.crt") }}
 own-tls: {{ include "klamm.certificates" (list $own.tlsSecret "tls.crt" "tls.key") }}
-{{- if and (eq .component "console") $connect.enabled }}
-connect-tls: {{ include "klamm.certificates" (list $connect.tlsSecret "tls.crt") }}
 {{- end }}
+{{- /* The console uses all REST APIs. */}}
+{{- range $isConsole | ternary (without (include "klamm.clients" .root | fromJsonArray) "console") (list .component) }}
+{{- $api := get $values . }}
+{{- if and $isConsole $values.tls.existingSecret }}
+{{ . }}-tls: {{ include "klamm.certificates" (list $api.tlsSecret "tls.crt") }}
 {{- end }}
-{{- $api := eq .component "console" | ternary $connect $own }}
-{{- if and $api.enabled $api.passwordSecret }}
-rest: {secret: {secretName: {{ quote $api.passwordSecret }}, items: [{key: password, path: password}]}}
+{{- if $api.passwordSecret }}
+{{ . }}-rest: {secret: {secretName: {{ quote $api.passwordSecret }}, items: [{key: password, path: password}]}}
+{{- end }}
 {{- end }}
 {{- if and (ne .component "console") $values.sasl.existingSecret }}
 users: {secret: {secretName: {{ quote $values.sasl.existingSecret }}, items: [{key: {{ quote $own.user }}, path: {{ quote $own.user }}}]}}

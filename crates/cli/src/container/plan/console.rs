@@ -14,12 +14,14 @@ use super::kafka_ui;
 pub(super) const BOOTSTRAP_VARIABLE: &str = "KLAMM_CONSOLE_BOOTSTRAP_SERVER";
 const PREFIX: &str = "KLAMM_CONSOLE_";
 /// Variables after [`PREFIX`], with their options.
-const VALUES: [(&str, &str); 7] = [
+const VALUES: [(&str, &str); 9] = [
     ("BOOTSTRAP_SERVER", "bootstrap-server"),
     ("CONFIG", "command-config"),
     ("CONNECT", "connect"),
     ("CONNECT_CONFIG", "connect-config"),
     ("PUBLIC_URL", "public-url"),
+    ("SCHEMA_REGISTRY", "schema-registry"),
+    ("SCHEMA_REGISTRY_CONFIG", "schema-registry-config"),
     ("TLS_CONFIG", "tls-config"),
     ("TOKEN_FILE", "token-file"),
 ];

@@ -31,7 +31,7 @@ const RESTRICTIONS: [&str; 8] = [
     "SPRING_PROFILES_",
     "SPRING_SECURITY_",
 ];
-/// The parts of a cluster that the console never connects to, so their credentials do not matter.
+/// The parts of a cluster whose unused credentials cannot restrict access to the console.
 const UNUSED_PARTS: [&str; 6] =
     ["JMX", "KSQLDB", "METRICS", "SCHEMAREGISTRY", "SERDE", "ZOOKEEPER"];
 /// Variables with their keys.
@@ -72,6 +72,7 @@ pub(super) fn apply(plan: &mut ConsolePlan, environment: &mut Environment<'_>) -
     let mut settings = Settings::read(environment)?;
     let trust_store = settings.take_properties(&TRUST_STORE);
     apply_cluster(plan, &mut settings, trust_store.clone())?;
+    apply_registry(plan, &mut settings, &trust_store, environment);
     apply_connect(plan, &mut settings, trust_store, environment);
     apply_listener(plan, &mut settings)?;
     apply_access(plan, &mut settings, &mut environment.warnings)?;
@@ -115,6 +116,22 @@ fn apply_cluster(
     }
     add_file(plan, "command-config", &properties);
     Ok(())
+}
+
+fn apply_registry(
+    plan: &mut ConsolePlan,
+    settings: &mut Settings,
+    trust_store: &Properties,
+    environment: &mut Environment<'_>,
+) {
+    let Some(url) = settings.take(&format!("{CLUSTER}SCHEMAREGISTRY")) else { return };
+    plan.values.insert("schema-registry", url);
+    let take = |name: &str| settings.take(&format!("{CLUSTER}SCHEMAREGISTRYAUTH_{name}"));
+    if let [Some(user), password] = ["USERNAME", "PASSWORD"].map(take) {
+        let credentials = format!("{user}:{}", password.unwrap_or_default());
+        environment.set("KLAMM_SCHEMA_REGISTRY_USER", credentials);
+    }
+    add_file(plan, "schema-registry-config", trust_store);
 }
 
 fn apply_connect(

@@ -24,7 +24,7 @@ pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     Ok(port.or_else(|| values.has(REGISTRY.long).then_some(8081)))
 }
 
-/// Starts the registry, or restarts it with the current brokers. Returns the line with its URL.
+/// Starts the registry, or restarts it with the current brokers. Returns its URL.
 pub(super) fn start(cluster: &ClusterDirectory, servers: &str, port: u16) -> Result<String> {
     stop(cluster)?;
     let port = port.to_string();
@@ -40,10 +40,13 @@ pub(super) fn start(cluster: &ClusterDirectory, servers: &str, port: u16) -> Res
         log_file: cluster.path.join("schema-registry.out"),
     };
     let Started { outcome, complaint, .. } = launch.begin()?.finish()?;
-    outcome.map(|line| line.trim_end().to_owned()).map_err(|status| {
-        let reason = String::from_utf8_lossy(&complaint);
-        anyhow!("the schema registry has not started ({status}): {}", reason.trim_end())
-    })
+    // The report of its start ends with the URL.
+    outcome
+        .map(|report| report.split_whitespace().next_back().unwrap_or_default().to_owned())
+        .map_err(|status| {
+            let reason = String::from_utf8_lossy(&complaint);
+            anyhow!("the schema registry has not started ({status}): {}", reason.trim_end())
+        })
 }
 
 /// Returns whether there was a registry.

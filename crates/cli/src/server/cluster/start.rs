@@ -29,7 +29,17 @@ pub(crate) const CONTROL: Control = Control {
     about: "Starts a test cluster on this machine, and creates it first if necessary. Each broker \
             is a background process with its own directory, and up to three are also controllers. \
             With an ID, starts only that node.",
-    options: &[NODES, SECURE, PORT, DATA, CONSOLE, CONSOLE_PORT, REGISTRY, REGISTRY_PORT, OptionSpec::HELP],
+    options: &[
+        NODES,
+        SECURE,
+        PORT,
+        DATA,
+        CONSOLE,
+        CONSOLE_PORT,
+        REGISTRY,
+        REGISTRY_PORT,
+        OptionSpec::HELP,
+    ],
     operand: "[ID]",
 };
 
@@ -69,12 +79,14 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if id.is_none() {
         out.heading(&next_commands(&cluster, &running, &values)?)?;
     }
-    if let Some(port) = registry_port {
-        let line = registry::start(&cluster, &bootstrap_servers(&cluster, &running), port)?;
-        out.heading(&format!("\n{line}"))?;
+    let start_registry =
+        |port| registry::start(&cluster, &bootstrap_servers(&cluster, &running), port);
+    let registry_url = registry_port.map(start_registry).transpose()?;
+    if let Some(url) = &registry_url {
+        out.heading(&format!("\nthe schema registry is listening at {url}"))?;
     }
     if let Some(port) = console_port {
-        start_console(&cluster, &running, port, out)?;
+        start_console(&cluster, &running, (port, registry_url.as_deref()), out)?;
     }
     Ok(ExitCode::SUCCESS)
 }
@@ -82,12 +94,13 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn start_console(
     cluster: &ClusterDirectory,
     running: &Running,
-    port: u16,
+    (port, registry_url): (u16, Option<&str>),
     out: &mut dyn Output,
 ) -> Result<()> {
     let file = cluster.is_secure().then(|| User::admin().client_file(&cluster.path));
     let servers = bootstrap_servers(cluster, running);
-    let url = consoles::start_for_cluster(&cluster.path, &servers, file.as_deref(), port)?;
+    let url =
+        consoles::start_for_cluster(&cluster.path, &servers, file.as_deref(), registry_url, port)?;
     out.heading("")?;
     console_url::print_url(&url, out)?;
     if let Some(file) = file {

@@ -180,3 +180,22 @@ fn a_cluster_that_cannot_be_created_leaves_nothing() {
     // A start on such a directory writes nothing there, either.
     assert!(!stage.directory.path(".new").exists());
 }
+
+#[test]
+fn a_clusters_registry_keeps_its_schemas_and_stops_with_it() {
+    let stage = Stage::new("cluster-registry");
+    let (port, registry_port) = (free_ports(), free_ports());
+    let start =
+        format!("cluster start --nodes 1 --port {port} --schema-registry-port {registry_port}");
+    let schemas = |command| {
+        klamm(&stage, &format!("schemas {command} --url http://127.0.0.1:{registry_port}"))
+    };
+    klamm(&stage, &start).succeeded();
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/schemas/order-1.avsc");
+    schemas(format!("register orders {file}")).succeeded();
+    klamm(&stage, "cluster stop").succeeded();
+    assert!(std::net::TcpStream::connect(("127.0.0.1", registry_port)).is_err());
+    klamm(&stage, &start).succeeded();
+    assert_eq!(schemas("list".to_owned()).succeeded(), "orders\n");
+    klamm(&stage, "cluster stop").succeeded();
+}

@@ -195,6 +195,15 @@ impl Sink {
                 Ok(record) => self.records.extend(record),
                 Err(failure) => {
                     let location = raw.into();
+                    let preparing = self.pipeline.prepare(failure, &self.context);
+                    let failure = match self.member.attend(preparing).await {
+                        Ok(None) => continue,
+                        Ok(Some(failure)) => failure,
+                        Err(error) => {
+                            self.invalid_record = Some(error);
+                            break;
+                        }
+                    };
                     if self
                         .member
                         .attend(services.errors.wait_for_retry(&failure, &mut retries))

@@ -169,7 +169,7 @@ impl Writer {
         let (topic, mut retries) = (Arc::clone(&record.topic), Retries::default());
         loop {
             let original = self.errors.needs_original().then(|| record.clone());
-            let failure = match self.pipeline.encode(record) {
+            let failure = match self.pipeline.encode(record, &self.context).await? {
                 Ok(encoded) => return Ok(encoded),
                 Err(failure) => failure,
             };

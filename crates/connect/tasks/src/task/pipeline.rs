@@ -6,9 +6,10 @@ use client::ConsumerRecord;
 use connect_api::data::SchemaAndValue;
 use connect_api::sink::SinkRecord;
 use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Error, Factory, Header, Origin};
-use connect_api::{Parts, Plugin, Predicate, Record, Result, Transformation};
+use connect_api::{ErrorKind, Parts, Plugin, Predicate, Record, Result, Transformation};
+use tokio::time::sleep;
 
-use super::context::TaskContext;
+use super::context::{Backoff, TaskContext};
 use super::errors::{Failure, Stage};
 use crate::catalog::{Interface, distinct_items};
 use crate::connector::ConfiguredConnector;
@@ -20,6 +21,7 @@ pub(crate) struct Pipeline {
     transforms: Vec<Transform>,
     /// The parts that the transforms and predicates inspect.
     inspected: Parts,
+    backoff: Backoff,
 }
 
 struct Conversion {
@@ -49,26 +51,54 @@ impl Pipeline {
             header: Conversion::new(context, ConverterRole::Header)?,
             transforms,
             inspected,
+            backoff: Backoff::default(),
         })
     }
 
-    /// Transforms and serializes a source's record. `None` if a transform drops it.
-    pub(crate) fn encode(&mut self, record: Record) -> Result<Option<client::Record>, Failure> {
-        let Some(record) = self.transform(record, None)? else { return Ok(None) };
-        let topic = record.topic;
-        let mut headers = Vec::with_capacity(record.headers.len());
-        for header in &record.headers {
-            let value = self.header.encode(&topic, &header.value)?;
-            headers.push(client::Header { key: header.key.to_string(), value });
+    /// Transforms and serializes a source's record. `None` if a transform drops it. The outer error
+    /// fails the task.
+    pub(crate) async fn encode(
+        &mut self,
+        record: Record,
+        context: &TaskContext,
+    ) -> Result<Result<Option<client::Record>, Failure>> {
+        let record = match self.transform(record, None) {
+            Ok(Some(record)) => record,
+            other => return Ok(other.map(|_| None)),
+        };
+        loop {
+            let failure = match self.serialize(&record) {
+                Ok(serialized) => return Ok(Ok(Some(serialized))),
+                Err(failure) => failure,
+            };
+            if let Some(failure) = self.prepare(failure, context).await? {
+                return Ok(Err(failure));
+            }
         }
-        let key = self.key.encode(&topic, &record.key)?;
-        let value = self.value.encode(&topic, &record.value)?;
-        if let Some(timestamp @ ..-1) = record.timestamp {
-            let error = Error::data(format!("Invalid record timestamp {timestamp}"));
-            return Err(Stage::PRODUCE.failure(error));
+    }
+
+    /// Awaits what a converter needs after `failure`. Returns `None` if the conversion is to be
+    /// repeated, and otherwise the failure of the record.
+    pub(crate) async fn prepare(
+        &mut self,
+        failure: Failure,
+        context: &TaskContext,
+    ) -> Result<Option<Failure>> {
+        let mut conversions = [&mut self.key, &mut self.value, &mut self.header].into_iter();
+        let Some(preparation) = conversions.find_map(|it| it.converter.take_preparation()) else {
+            return Ok(Some(failure));
+        };
+        match preparation.await {
+            Ok(()) => self.backoff = Backoff::default(),
+            Err(error) if error.kind == ErrorKind::Retriable => {
+                sleep(self.backoff.after(context, "a conversion", &error)).await;
+            }
+            Err(error) if error.kind == ErrorKind::Data => {
+                return Ok(Some(failure.stage.failure(error)));
+            }
+            Err(error) => return Err(error),
         }
-        let (partition, timestamp) = (record.partition, record.timestamp.filter(|it| *it >= 0));
-        Ok(Some(client::Record { topic, partition, timestamp, key, value, headers }))
+        Ok(None)
     }
 
     /// Deserializes and transforms a record for a sink that inspects `parts`.
@@ -82,20 +112,37 @@ impl Pipeline {
         record.partition = Some(raw.partition);
         record.timestamp = Some(raw.timestamp).filter(|it| *it >= 0);
         if parts.contains(Parts::KEY) {
-            record.key = self.key.decode(topic, raw.key.as_ref())?;
+            record.key = self.key.decode(topic, raw.key.as_ref(), &raw.headers)?;
         }
         if parts.contains(Parts::VALUE) {
-            record.value = self.value.decode(topic, raw.value.as_ref())?;
+            record.value = self.value.decode(topic, raw.value.as_ref(), &raw.headers)?;
         }
         if parts.contains(Parts::HEADERS) {
             for header in &raw.headers {
-                let value = self.header.decode(topic, header.value.as_ref())?;
+                let value = self.header.decode(topic, header.value.as_ref(), &[])?;
                 record.headers.push(Header { key: header.key.as_str().into(), value });
             }
         }
         let &ConsumerRecord { partition, offset, timestamp_type, .. } = raw;
         let origin = Origin { topic: Arc::clone(topic), partition, offset, timestamp_type };
         Ok(self.transform(record, Some(&origin))?.map(|record| SinkRecord { record, origin }))
+    }
+
+    fn serialize(&mut self, record: &Record) -> Result<client::Record, Failure> {
+        let topic = Arc::clone(&record.topic);
+        let mut headers = Vec::with_capacity(record.headers.len());
+        for header in &record.headers {
+            let value = self.header.encode(&topic, &header.value, &mut Vec::new())?;
+            headers.push(client::Header { key: header.key.to_string(), value });
+        }
+        let key = self.key.encode(&topic, &record.key, &mut headers)?;
+        let value = self.value.encode(&topic, &record.value, &mut headers)?;
+        if let Some(timestamp @ ..-1) = record.timestamp {
+            let error = Error::data(format!("Invalid record timestamp {timestamp}"));
+            return Err(Stage::PRODUCE.failure(error));
+        }
+        let (partition, timestamp) = (record.partition, record.timestamp.filter(|it| *it >= 0));
+        Ok(client::Record { topic, partition, timestamp, key, value, headers })
     }
 
     fn transform(
@@ -144,12 +191,26 @@ impl Conversion {
         Ok(Self { stage: Stage { name, class: plugin.class }, converter })
     }
 
-    fn encode(&mut self, topic: &str, data: &SchemaAndValue) -> Result<Option<Bytes>, Failure> {
-        self.converter.encode(topic, data).map_err(|error| self.stage.failure(error))
+    fn encode(
+        &mut self,
+        topic: &str,
+        data: &SchemaAndValue,
+        headers: &mut Vec<client::Header>,
+    ) -> Result<Option<Bytes>, Failure> {
+        self.converter
+            .encode_with_headers(topic, data, headers)
+            .map_err(|error| self.stage.failure(error))
     }
 
-    fn decode(&mut self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue, Failure> {
-        self.converter.decode(topic, bytes).map_err(|error| self.stage.failure(error))
+    fn decode(
+        &mut self,
+        topic: &str,
+        bytes: Option<&Bytes>,
+        headers: &[client::Header],
+    ) -> Result<SchemaAndValue, Failure> {
+        self.converter
+            .decode_with_headers(topic, bytes, headers)
+            .map_err(|error| self.stage.failure(error))
     }
 }
 

@@ -137,6 +137,11 @@ impl Filter {
         !self.conditions.is_empty()
     }
 
+    /// Fails if a condition was tested without the schema of a record.
+    pub(super) fn check_schemas(&self) -> schema::Result<()> {
+        self.decoders.failure().filter(|_| self.has_conditions()).map_or(Ok(()), Err)
+    }
+
     /// The key and value of a marker are not user data, so a marker fails every condition.
     pub(super) fn matches(&self, entry: &Entry<'_>) -> bool {
         (!self.is_committed_only || entry.state.is_committed())
@@ -145,7 +150,7 @@ impl Filter {
             && self
                 .conditions
                 .iter()
-                .all(|it| !entry.state.is_control() && it.holds(entry, self.decoders))
+                .all(|it| !entry.state.is_control() && it.holds(entry, &self.decoders))
     }
 }
 
@@ -179,7 +184,7 @@ impl Condition {
         Ok(Self { part, test, is_negated })
     }
 
-    fn holds(&self, Entry { record, .. }: &Entry<'_>, decoders: Decoders) -> bool {
+    fn holds(&self, Entry { record, .. }: &Entry<'_>, decoders: &Decoders) -> bool {
         let test = |subject: Subject<'_>| self.test.accepts(subject);
         let passes = |bytes: Option<&[u8]>| bytes.map(Subject::Text).is_some_and(test);
         let in_header = |value: Option<&[u8]>| {

@@ -27,7 +27,7 @@ pub(crate) use scan::{FetchPart, Order};
 const ROUND_BYTES_MAX: usize = 4 << 20;
 
 pub(super) struct Page {
-    filter: Filter,
+    pub(super) filter: Filter,
     columns: Columns,
     scans: BTreeMap<i32, Scan>,
     best: Best,
@@ -75,7 +75,7 @@ impl Page {
             self.record_count += 1;
             let rank = scan.visit(entry.record.offset, entry.record.timestamp_ms);
             if self.filter.matches(entry) {
-                self.best.offer(rank, || Row::preview(entry, self.filter.decoders, &self.columns));
+                self.best.offer(rank, || Row::preview(entry, &self.filter.decoders, &self.columns));
             }
         })?;
         self.bytes += walked.bytes as u64;

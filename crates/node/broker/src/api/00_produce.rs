@@ -17,6 +17,8 @@
 //!   Kafka.
 //! - The bytes of a request are given back as soon as they are in the logs, before the wait.
 //! - A partition that is named twice gets both batches; Kafka appends the last one only.
+//! - A topic may require schemas: a record without one is INVALID_RECORD, and a batch whose schema
+//!   cannot be looked up is NOT_ENOUGH_REPLICAS, which all clients retry.
 //!
 //! - The first batch of a transaction for a partition waits until the transaction coordinator has
 //!   confirmed that the partition takes part, or from version 12 on has it take part (KIP-890). The
@@ -34,6 +36,8 @@ mod order;
 mod plan;
 #[path = "00_produce/produced.rs"]
 mod produced;
+#[path = "00_produce/schemas.rs"]
+mod schemas;
 #[cfg(test)]
 #[path = "00_produce/tests.rs"]
 mod tests;
@@ -50,6 +54,9 @@ use std::time::Duration;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let mut plan = Plan::of(&broker, &call)?;
+    if schemas::is_required(&plan) {
+        Box::pin(schemas::validate(&broker, &mut plan, call.frame.bytes())).await;
+    }
     if let Some(transaction) = plan.transaction.take() {
         // On the heap, because few requests need it.
         Box::pin(transactions::confirm(&broker, transaction, &mut plan.topics)).await;

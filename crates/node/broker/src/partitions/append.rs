@@ -7,6 +7,7 @@
 
 use std::sync::atomic::Ordering;
 
+use crate::schemas::SchemaViolation;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::{BatchError, InvalidRecord, ProduceError};
 use protocol::{ErrorCode, mutant};
@@ -64,6 +65,8 @@ pub(crate) struct ProduceFailure {
     pub message: Option<String>,
     /// The records that were refused.
     pub records: Vec<InvalidRecord>,
+    /// The records that were refused for their schemas.
+    pub violations: Vec<SchemaViolation>,
     /// The start of the log; only if the records were refused, as in Kafka.
     pub log_start_offset: Option<Offset>,
 }
@@ -303,7 +306,13 @@ impl ProduceFailure {
 
 impl From<ErrorCode> for ProduceFailure {
     fn from(error_code: ErrorCode) -> Self {
-        Self { error_code, message: None, records: Vec::new(), log_start_offset: None }
+        Self {
+            error_code,
+            message: None,
+            records: Vec::new(),
+            violations: Vec::new(),
+            log_start_offset: None,
+        }
     }
 }
 

@@ -361,6 +361,7 @@ impl Partitions {
             partition.schedule_flush_check();
         }
         partition.set_min_insync_replicas(config.min_insync_replicas);
+        partition.schema_validation.store(config.schemas);
     }
 }
 

@@ -20,6 +20,8 @@ use std::fmt;
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 
+use config::SchemaValidation;
+use crossbeam_utils::atomic::AtomicCell;
 use metadata::image::MetadataImage;
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
@@ -57,6 +59,7 @@ pub(crate) struct LocalPartition {
     pub(super) read_errors: Arc<ReadErrors>,
     pub(super) window: ProduceWindow,
     pub(super) min_insync_replicas: AtomicUsize,
+    pub(crate) schema_validation: AtomicCell<SchemaValidation>,
     /// Whether other brokers have replicas of it.
     pub(super) has_others: AtomicBool,
     /// Whether a fetcher found no fetch to send only because the log was being changed or flushed.
@@ -113,6 +116,7 @@ impl LocalPartition {
             partition_log,
             metrics,
             min_insync_replicas: AtomicUsize::new(1),
+            schema_validation: AtomicCell::default(),
             has_others: AtomicBool::new(false),
             is_fetch_deferred: AtomicBool::new(false),
             is_exchanging: AtomicBool::new(false),

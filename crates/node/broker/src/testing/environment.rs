@@ -49,5 +49,6 @@ pub(crate) fn environment(
         tls: Handle::current(),
         loggers: Arc::new(NoLoggers),
         findings: Findings::default(),
+        schemas: None,
     }
 }

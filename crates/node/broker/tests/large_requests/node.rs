@@ -86,6 +86,7 @@ impl TestNode {
             tls: tokio::runtime::Handle::current(),
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
+            schemas: None,
         };
         let records = bootstrap_records(&default_levels(MetadataVersion::LATEST));
         let options = FormatOptions {

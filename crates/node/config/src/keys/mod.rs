@@ -5,7 +5,8 @@
 //! Invariants:
 //! - A name occurs once among the keys of a kind of resource.
 //! - Names, types, defaults and valid values are those of Apache Kafka 4.4; keys that begin with
-//!   `klamm.` are ours, and `share.release.backoff.*` is from KIP-1395.
+//!   `klamm.` are ours, `confluent.*` is Confluent's, and `share.release.backoff.*` is from
+//!   KIP-1395.
 
 mod cleaner;
 mod dynamic;
@@ -21,6 +22,7 @@ mod quorum;
 mod remote_tier;
 mod replication;
 mod sasl;
+mod schemas;
 mod security;
 mod share;
 mod streams;
@@ -30,6 +32,7 @@ mod tests;
 mod topic;
 mod transaction;
 
+pub(super) use schemas::{SCHEMA_REGISTRY_KEYS, SUBJECT_STRATEGIES};
 pub(super) use synonyms::same_meaning;
 
 use super::key::DefaultValue::{Is, Null, Required};
@@ -60,6 +63,7 @@ const BROKER_TABLES: &[&[ConfigKey]] = &[
     security::SECURITY_KEYS,
     sasl::SASL_KEYS,
     oauth::OAUTH_KEYS,
+    SCHEMA_REGISTRY_KEYS,
     klamm::KLAMM_KEYS,
 ];
 

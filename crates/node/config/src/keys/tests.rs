@@ -106,6 +106,8 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             _ => {}
         }
     }
+    // Those of schema validation are listed only where they are set.
+    ours.retain(|(_, name), key| !(name.starts_with("confluent.") && key.is_internal));
     let rest: Vec<&str> = ours.into_keys().map(|(_, name)| name).collect();
     assert_eq!(
         rest,
@@ -119,7 +121,8 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.scrub.io.max.bytes.per.second",
             "klamm.unclean.recovery.timeout.ms",
             "share.release.backoff.max.ms",
-            "share.release.backoff.ms"
+            "share.release.backoff.ms",
+            "klamm.schema.payload.validation"
         ]
     );
 }

@@ -14,6 +14,20 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
         "Codec of stored batches; producer retains the producer's codec.";
     "compression.zstd.level", Int, Is("3"), Between(-131_072, 22), ClusterWide, Used,
         "Compression level when the broker compresses with zstd.";
+    #[internal]
+    "confluent.key.schema.validation", Boolean, Is("false"), Any, ClusterWide, Used,
+        "Whether a key needs the id of a schema in its subject.";
+    #[internal]
+    "confluent.key.subject.name.strategy", Text, Is(SUBJECT_STRATEGIES[0]),
+        OneOf(&SUBJECT_STRATEGIES), ClusterWide, Used,
+        "Rule that names the subject of a key.";
+    #[internal]
+    "confluent.value.schema.validation", Boolean, Is("false"), Any, ClusterWide, Used,
+        "Whether a value needs the id of a schema in its subject.";
+    #[internal]
+    "confluent.value.subject.name.strategy", Text, Is(SUBJECT_STRATEGIES[0]),
+        OneOf(&SUBJECT_STRATEGIES), ClusterWide, Used,
+        "Rule that names the subject of a value.";
     "delete.retention.ms", Long, Is("86400000"), AtLeast(0), ClusterWide, Used,
         "Time for which compaction retains tombstones.";
     "errors.deadletterqueue.group.enable", Boolean, Is("false"), Any, ClusterWide, Used,
@@ -32,6 +46,9 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
     #[internal]
     "internal.segment.bytes", Int, Null, Any, ClusterWide, Used,
         "Segment size without a lower bound; for tests.";
+    #[internal]
+    "klamm.schema.payload.validation", Boolean, Is("false"), Any, ClusterWide, Used,
+        "Whether a key or value whose schema id is validated must also match that schema.";
     "leader.replication.throttled.replicas", List, Is(""), ThrottledReplicas, ClusterWide, Used,
         "Replicas, as partition:broker, that are throttled on the leader side. An asterisk means \
          all.";

@@ -1,7 +1,7 @@
 //! The problems that a Klamm broker reports about itself, such as a damaged segment.
 //!
 //! They are the values of a read-only broker configuration. Apache Kafka does not know the key, and
-//! returns none.
+//! returns none. The same request tells whether the broker can validate schemas.
 
 use anyhow::{Context, Result, bail};
 use client::TopicPartition;
@@ -17,15 +17,17 @@ use super::findings::{Finding, Severity};
 
 const BROKER: i8 = 4;
 const KEY: &str = "klamm.findings";
+const REGISTRY_KEY: &str = "confluent.schema.registry.url";
 
+/// Returns the findings, and whether the broker has a schema registry.
 pub(super) async fn describe(
     probe: &Probe,
     (id, address): (i32, &Address),
-) -> Result<Vec<Finding>> {
+) -> Result<(Vec<Finding>, bool)> {
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string().into(),
-        configuration_keys: Some(vec![KEY.into()]),
+        configuration_keys: Some(vec![KEY.into(), REGISTRY_KEY.into()]),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
     let response = probe.send(address, &request).await?;
@@ -35,7 +37,10 @@ pub(super) async fn describe(
     }
     let entries = result.configs.iter().filter(|entry| entry.name == KEY);
     let findings = entries.map(|entry| parse(id, entry.value.as_deref()?));
-    findings.collect::<Option<_>>().context("a finding is malformed")
+    // A key that is set but unknown has no type.
+    let has_registry =
+        result.configs.iter().any(|it| it.name == REGISTRY_KEY && it.config_type > 0);
+    Ok((findings.collect::<Option<_>>().context("a finding is malformed")?, has_registry))
 }
 
 fn parse(broker_id: i32, json: &str) -> Option<Finding> {

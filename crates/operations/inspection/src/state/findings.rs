@@ -76,6 +76,7 @@ pub fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
     findings.check_transactions();
     findings.check_reassignments();
     findings.check_leaders();
+    findings.check_schema_validation();
     findings.found.sort_by_key(|finding| finding.severity);
     findings.found
 }
@@ -163,6 +164,24 @@ impl Findings<'_> {
                 self.add(Severity::Critical, "no-active-controller", message, next_step);
             }
         }
+    }
+
+    fn check_schema_validation(&mut self) {
+        let reports =
+            self.snapshot.reports.iter().filter_map(|(id, it)| Some((id, it.as_ref().ok()?)));
+        let (with, without): (Vec<_>, Vec<_>) = reports
+            .filter(|(_, it)| it.findings.is_ok())
+            .partition(|(_, it)| it.has_schema_registry);
+        if with.is_empty() || without.is_empty() {
+            return;
+        }
+        let ids = Vec::from_iter(without.iter().map(|(id, _)| id.to_string())).join(", ");
+        let message = format!(
+            "Some brokers cannot validate schemas: {ids}. For a topic that requires schemas, a \
+             Kafka broker accepts every record, and a Klamm broker none."
+        );
+        let next_step = "Run Klamm with confluent.schema.registry.url on every broker.";
+        self.add(Severity::Warning, "schema-validation-partial", &message, next_step);
     }
 
     fn check_voters(&mut self, quorum: &Quorum) {

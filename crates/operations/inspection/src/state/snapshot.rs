@@ -41,6 +41,8 @@ pub struct Snapshot {
 pub struct BrokerReport {
     /// The problems that the broker reports about itself.
     pub findings: Collected<Vec<Finding>>,
+    /// Whether it uses `confluent.schema.registry.url`.
+    pub has_schema_registry: bool,
     pub log_dirs: Collected<Vec<LogDir>>,
     /// The reason why its open transactions are not all known.
     pub producers_error: Option<String>,
@@ -137,7 +139,8 @@ async fn report(
     let (local, quorum) = tokio::join!(local, QuorumState::describe(probe, address));
     let (log_dirs, (idle, producers_error), findings) = local?;
     let report = BrokerReport {
-        findings,
+        has_schema_registry: findings.as_ref().is_ok_and(|(_, has_registry)| *has_registry),
+        findings: findings.map(|(findings, _)| findings),
         log_dirs: log_dirs.map_err(|code| Exception::of_code(code.0, None).message),
         producers_error,
         quorum,

@@ -200,7 +200,7 @@ impl<'a> Checker<'a> {
     }
 }
 
-fn is_promotion(written: &str, read: &str) -> bool {
+pub(super) fn is_promotion(written: &str, read: &str) -> bool {
     written == read
         || matches!(
             (written, read),

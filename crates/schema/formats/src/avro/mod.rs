@@ -1,27 +1,34 @@
-//! Avro schemas, with the rules and the text of Apache Avro 1.12 for Java.
+//! Avro schemas and data, with the rules and the text of Apache Avro 1.12 for Java.
 //!
 //! The model is our own, because a schema's identity includes the properties of primitive types,
 //! for which `apache-avro` has no place.
 
 mod compatibility;
+mod decode;
 mod defaults;
+mod deserializer;
+mod encode;
 mod parse;
 mod print;
+mod serializer;
+mod value;
 
 use std::fmt;
 
 use crate::json::{Json, Members};
 
 pub(crate) use compatibility::compare;
+pub use decode::Branches;
 pub(crate) use parse::parse;
 pub(crate) use print::{print, print_resolved};
+pub use value::Value;
 
 const PRIMITIVES: [&str; 8] =
     ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];
 
 /// The types of a schema and its dependencies. A named type has one node.
 #[derive(Debug)]
-pub(crate) struct AvroSchema {
+pub struct AvroSchema {
     nodes: Vec<Node>,
     root: NodeId,
     /// The nodes before this one belong to dependencies.
@@ -29,18 +36,23 @@ pub(crate) struct AvroSchema {
 }
 
 /// An index into the nodes.
-type NodeId = usize;
+pub type NodeId = usize;
 
+/// A type.
 #[derive(Debug)]
-struct Node {
-    kind: Kind,
+pub struct Node {
+    /// Its content.
+    pub kind: Kind,
     /// Only for records, enums and fixed types.
     identity: Option<Identity>,
-    properties: Members,
+    /// The attributes that Avro does not interpret, and those of logical types.
+    pub properties: Members,
 }
 
+/// The content of a type.
 #[derive(Debug)]
-enum Kind {
+#[expect(missing_docs, reason = "the names are those of the specification")]
+pub enum Kind {
     Primitive(&'static str),
     Record {
         fields: Vec<Field>,
@@ -74,16 +86,35 @@ struct Name {
     simple: String,
 }
 
+/// A field of a record.
 #[derive(Debug)]
-struct Field {
-    name: String,
-    node: NodeId,
-    doc: Option<String>,
-    default: Option<Json>,
+#[expect(missing_docs, reason = "the names are those of the specification")]
+pub struct Field {
+    pub name: String,
+    pub node: NodeId,
+    pub doc: Option<String>,
+    pub default: Option<Json>,
     /// None if ascending.
     order: Option<&'static str>,
     aliases: Vec<String>,
     properties: Members,
+}
+
+impl AvroSchema {
+    /// The type of the whole schema.
+    pub const fn root(&self) -> NodeId {
+        self.root
+    }
+
+    /// A type of this schema.
+    pub fn node(&self, id: NodeId) -> &Node {
+        &self.nodes[id]
+    }
+
+    /// Confluent's serializers write a top-level `bytes` without its length.
+    fn is_raw(&self) -> bool {
+        matches!(self.nodes[self.root].kind, Kind::Primitive("bytes"))
+    }
 }
 
 impl Node {
@@ -92,12 +123,44 @@ impl Node {
     }
 
     /// The full name of a named type, or else the name of its kind.
-    fn name(&self) -> String {
+    pub fn name(&self) -> String {
         match (&self.identity, &self.kind) {
             (Some(identity), _) => identity.name.to_string(),
             (None, Kind::Pending { name, .. }) => name.clone(),
             (None, kind) => kind.name().to_owned(),
         }
+    }
+
+    /// The name of a record, an enum or a fixed type, with its namespace.
+    pub fn full_name(&self) -> Option<String> {
+        self.identity.as_ref().map(|it| it.name.to_string())
+    }
+
+    /// As [`Self::name`], without the namespace.
+    pub fn simple_name(&self) -> &str {
+        self.identity.as_ref().map_or(self.kind.name(), |it| &it.name.simple)
+    }
+
+    /// The documentation of a named type.
+    pub fn doc(&self) -> Option<&str> {
+        self.identity.as_ref()?.doc.as_deref()
+    }
+
+    /// The value of a property.
+    pub fn property(&self, name: &str) -> Option<&Json> {
+        self.properties.iter().find(|it| it.0 == name).map(|it| &it.1)
+    }
+
+    /// The scale, if this is a decimal.
+    pub fn decimal_scale(&self) -> Option<i32> {
+        let is_binary = matches!(self.kind, Kind::Primitive("bytes") | Kind::Fixed(_));
+        (is_binary && self.property("logicalType")?.as_str()? == "decimal").then_some(())?;
+        self.property("scale").map_or(Some(0), Json::as_integer)
+    }
+
+    /// Whether this is the type `null`.
+    pub fn is_null(&self) -> bool {
+        matches!(self.kind, Kind::Primitive("null"))
     }
 }
 

@@ -11,23 +11,29 @@ mod inclusion;
 mod index;
 mod objects;
 mod scalars;
+mod validation;
 mod writer;
 
-use jsonschema::Draft;
+use std::sync::OnceLock;
+
 use jsonschema::error::ValidationErrorKind;
+use jsonschema::{Draft, Validator};
 use serde_json::Value;
 
-use crate::json::{Dialect, Json};
+use crate::json::Json;
 use crate::limits::LimitExceeded;
-use crate::{Dependency, Incompatibility, Order, Result, SchemaError, Validation};
+use crate::{DataError, Dependency, Incompatibility, Order, Result, SchemaError, Validation};
 use index::Index;
 
 #[derive(Debug)]
 pub(crate) struct JsonSchema {
-    source: Json,
+    /// The dependencies, then the schema itself.
+    pub(crate) sources: Vec<(String, Json)>,
     root: Value,
     /// With the names of their references.
     dependencies: Vec<(String, Value)>,
+    /// Compiled at its first use.
+    validator: OnceLock<Result<Validator, DataError>>,
 }
 
 pub(crate) fn parse(
@@ -43,10 +49,12 @@ pub(crate) fn parse(
             document.map_err(|error| SchemaError::new(error).in_dependency(it))?,
         ))
     };
+    let sources = dependencies.iter().copied().chain([Dependency::new("", text)]);
     let schema = JsonSchema {
         root: read(text)?,
-        source: Json::parse(text, Dialect::Standard)?,
         dependencies: dependencies.iter().map(read_dependency).collect::<Result<_>>()?,
+        sources: sources.map(|it| Ok((it.name.into(), it.text.parse()?))).collect::<Result<_>>()?,
+        validator: OnceLock::new(),
     };
     if validation == Validation::Strict {
         check_meta_schema(&schema.root)?;
@@ -70,7 +78,11 @@ pub(crate) fn compare(
 
 impl JsonSchema {
     pub(crate) fn print(&self, order: Order) -> String {
-        self.source.in_order(order).to_string()
+        self.source().in_order(order).to_string()
+    }
+
+    pub(crate) fn source(&self) -> &Json {
+        &self.sources[self.sources.len() - 1].1
     }
 }
 

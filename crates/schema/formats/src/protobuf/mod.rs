@@ -3,6 +3,7 @@
 
 mod built_in;
 mod compatibility;
+pub(crate) mod data;
 mod lenient;
 mod nesting;
 mod options;
@@ -18,6 +19,7 @@ use protox::file::{File, FileResolver, GoogleFileResolver};
 use crate::{Dependency, Order, Result, SchemaError, Validation};
 
 pub(crate) use compatibility::compare;
+pub use data::message_indexes;
 pub(crate) use print::print;
 
 /// The name of the schema's own file.
@@ -63,7 +65,16 @@ pub(crate) fn parse(
     compile(read_text(FILE_NAME, &print(&unchecked, Order::AsWritten)?)?, files)
 }
 
+/// Whether a Protobuf import needs no reference.
+pub fn is_built_in(name: &str) -> bool {
+    name.starts_with("google/protobuf/") || built_in::source(name).is_some()
+}
+
 impl ProtobufSchema {
+    pub(crate) const fn file(&self) -> &FileDescriptor {
+        &self.file
+    }
+
     pub(crate) fn serialized(&self) -> String {
         BASE64_STANDARD.encode(&self.encoded)
     }

@@ -4,6 +4,7 @@
 #![cfg(test)]
 
 mod avro;
+mod data;
 mod json_schema;
 mod json_soundness;
 mod mutations;

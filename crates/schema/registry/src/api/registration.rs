@@ -7,7 +7,7 @@
 
 use std::sync::Arc;
 
-use schema_formats::{Level, Schema};
+use schema_formats::{Format, Level, Schema};
 use serde_json::{Value, json};
 
 use super::error::{
@@ -23,6 +23,8 @@ use crate::store::{
 
 /// A schema in a request.
 struct Candidate {
+    /// The Protobuf schema of the request, if it is a descriptor in base64.
+    descriptor: Option<String>,
     /// With the canonical text.
     content: Content,
     digest: Digest,
@@ -42,15 +44,24 @@ impl<'a> Call<'a> {
             return Err(ApiError::new(INVALID_SUBJECT, message));
         }
         let mut candidate = self.read_candidate(subject)?;
+        // Python's client caches the response, and its deserializers read only descriptors.
+        let descriptor = candidate.descriptor.take();
+        let describe = |number, version: &Version| {
+            let mut body = self.describe_version(subject, number, version);
+            if let Some(descriptor) = descriptor {
+                body["schema"] = descriptor.into();
+            }
+            body
+        };
         if let Some((number, version)) = self.find_known(subject, &candidate, false) {
-            return respond(self.describe_version(subject, number, version));
+            return respond(describe(number, version));
         }
         let number = match self.expect_writable(subject)? {
             Mode::Import => self.admit_import(subject, &candidate)?,
             _ => self.admit_new(subject, &mut candidate)?,
         };
         let version = self.version_of(subject, candidate)?;
-        let body = self.describe_version(subject, number, &version);
+        let body = describe(number, &version);
         let context = &subject.context;
         let is_new_context =
             **context != *DEFAULT_CONTEXT && !self.store.contexts().contains(context);
@@ -143,7 +154,8 @@ impl<'a> Call<'a> {
         let parsed = parsed.map_err(ApiError::invalid_schema)?;
         let is_normalized = self.request.flag("normalize")
             || !is_import && config.get("normalize").is_some_and(|it| *it == true);
-        content.text = parsed.text().to_owned();
+        let given = std::mem::replace(&mut content.text, parsed.text().to_owned());
+        let is_descriptor = parsed.format() == Format::Protobuf && !given.contains([';', '{']);
         if is_normalized {
             content.text = parsed.normalized_text().map_err(ApiError::invalid_schema)?;
             content.references.sort();
@@ -157,6 +169,7 @@ impl<'a> Call<'a> {
             });
         let (id, number) = (Some(id?).filter(|it| *it > 0), Some(number?).filter(|it| *it > 0));
         Ok(Candidate {
+            descriptor: is_descriptor.then_some(given),
             digest: digest_of(&content.text),
             content,
             parsed,

@@ -19,7 +19,8 @@ use crate::dsl::table::Table;
 use crate::error::{Error, Result};
 use crate::processor::{DropReason, Processor, node_factory};
 use crate::record::Record;
-use crate::serdes::{Serde, decode, encode, encode_stored};
+use crate::serdes::schemas::in_store;
+use crate::serdes::{Serde, decode, encode, encode_stored, encode_stored_key};
 use crate::state::{BufferStore, Buffered, Timestamped};
 
 const SUPPRESS: &str = "KTABLE-SUPPRESS-";
@@ -118,7 +119,7 @@ impl<K: Serde, V: Serde> Lineage<K, V> for Delayed<K, V> {
         let mut basis = parent.basis.clone();
         basis.stores.push(Arc::clone(&name));
         Getter::new(stores, move |context, key| {
-            let Some(bytes) = encode(key)? else { return Ok(None) };
+            let Some(bytes) = encode_stored_key(&name, key)? else { return Ok(None) };
             let Some(buffered) = context.table_store::<BufferStore>(&name)?.get(&bytes)? else {
                 return context.behind_suppression(|| parent.get(context, key));
             };
@@ -174,12 +175,17 @@ impl<K: Serde, V: Serde> Suppression<K, V> {
         store: &BufferStore,
         context: &mut Changes<K, V>,
     ) -> Result<()> {
-        let Some(key) = encode(&record.key)? else {
+        let name = &self.settings.store;
+        let Some(key) = encode_stored_key(name, &record.key)? else {
             context.drop_record(DropReason::NullKey, String::new);
             return Ok(());
         };
-        let old = record.value.old.as_ref().map_or(Ok(None), encode)?;
-        let new = record.value.new.as_ref().map_or(Ok(None), encode_stored)?;
+        let old = record
+            .value
+            .old
+            .as_ref()
+            .map_or(Ok(None), |it| in_store(name, false, || encode(it)))?;
+        let new = record.value.new.as_ref().map_or(Ok(None), |it| encode_stored(name, it))?;
         let (time, prior) = match (store.get(&key)?, &self.settings.until) {
             (Some(earlier), _) => (earlier.time, earlier.prior),
             (None, Until::TimeLimit { .. }) => (record.timestamp, old.clone()),

@@ -7,6 +7,7 @@ use anyhow::{Result, bail};
 use client::Properties;
 use client::consumer::SeekTo;
 use terminal::arguments::Values;
+use terminal::arguments::jopt::Tool;
 
 use super::formatter::Formatter;
 use super::options::TOOL;
@@ -52,16 +53,27 @@ pub(super) enum Source {
 /// # Errors
 /// When they are not arguments of this tool, or a file cannot be read.
 pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<Option<Arguments>> {
-    let values = TOOL.read(program, arguments)?.values;
+    read_with(&TOOL, Formatter::DEFAULT, program, arguments, random)
+}
+
+/// As [`read`], with `class` as the default formatter.
+pub(super) fn read_with(
+    tool: &Tool,
+    class: &str,
+    program: &str,
+    arguments: &[String],
+    random: u32,
+) -> Result<Option<Arguments>> {
+    let values = tool.read(program, arguments)?.values;
     if values.has("version") {
         return Ok(None);
     }
-    let refuse = |message: String| TOOL.refusal(program, &message);
+    let refuse = |message: String| tool.refusal(program, &message);
     let source = source(&values).map_err(refuse)?;
     let warnings = deprecations(&values, "consumer.config").map_err(refuse)?;
     let as_error = |message| refuse(message).into();
     let consumer = consumer(&values, &source, random, &as_error)?;
-    let formatter = formatter(&values, &as_error)?;
+    let formatter = formatter(&values, class, &as_error)?;
     let (message_count_max, timeout_ms) = limits(&values).map_err(refuse)?;
     Ok(Some(Arguments {
         bootstrap_servers: values.last("bootstrap-server").unwrap_or_default().into(),
@@ -84,8 +96,8 @@ pub(super) fn limits(values: &Values) -> Result<(Option<u64>, Option<u64>), Stri
     Ok((count, timeout.and_then(|timeout| u64::try_from(timeout).ok())))
 }
 
-pub(super) fn formatter(values: &Values, refuse: &Refuse<'_>) -> Result<Formatter> {
-    let class = values.last("formatter").unwrap_or(Formatter::DEFAULT);
+pub(super) fn formatter(values: &Values, default: &str, refuse: &Refuse<'_>) -> Result<Formatter> {
+    let class = values.last("formatter").unwrap_or(default);
     let formatter = Formatter::configure(class, &formatter_properties(values)?);
     formatter.map_err(|error| refuse(format!("{error:#}")))
 }

@@ -5,15 +5,19 @@
 //!
 //! Invariant: a record is printed whole or not at all; the value of a record is copied once.
 
+use std::borrow::Cow;
 use std::io::{self, Write};
 
 use anyhow::{Error, Result, bail};
 use client::{ConsumerRecord, Header, Properties, TimestampType};
+use schema::Part;
 use terminal::Style;
 
 use super::coordinated::Coordinated;
 use super::deserializer::Deserializer;
 use super::json;
+use super::schemas::{self, Schemas};
+use crate::schemas::format_of;
 
 /// A formatter with its properties.
 #[derive(Debug)]
@@ -43,6 +47,7 @@ pub(super) struct Columns {
     key: Option<Deserializer>,
     value: Option<Deserializer>,
     headers: Option<Deserializer>,
+    schemas: Schemas,
 }
 
 impl Formatter {
@@ -55,9 +60,12 @@ impl Formatter {
     pub(super) fn configure(class: &str, properties: &Properties) -> Result<Self> {
         let name = class.strip_prefix("org.apache.kafka.tools.consumer.");
         match name.unwrap_or_default() {
-            "DefaultMessageFormatter" => Ok(Self::Default(Columns::configure(properties))),
-            "LoggingMessageFormatter" => Ok(Self::Logging(Columns::configure(properties))),
+            "DefaultMessageFormatter" => Ok(Self::Default(Columns::configure(properties, false)?)),
+            "LoggingMessageFormatter" => Ok(Self::Logging(Columns::configure(properties, false)?)),
             "NoOpMessageFormatter" => Ok(Self::NoOp),
+            _ if format_of(class, "Formatter").is_some() => {
+                Ok(Self::Default(Columns::configure(properties, true)?))
+            }
             name => match Coordinated::find(name) {
                 Some(coordinated) => Ok(Self::Coordinator(coordinated)),
                 None => bail!("there is no formatter {class}"),
@@ -82,7 +90,7 @@ impl Formatter {
             Self::Default(columns) | Self::Logging(columns) => columns,
         };
         let before = out.len();
-        if let Err(message) = columns.write(record, delivery_count, out) {
+        if let Err(message) = columns.write(&*columns.decoded(record)?, delivery_count, out) {
             out.truncate(before);
             return Err(unreadable(&message));
         }
@@ -112,7 +120,8 @@ impl Formatter {
             }
             Self::Default(columns) | Self::Logging(columns) => {
                 let deserializers = [columns.headers, columns.key, columns.value];
-                json::object(record, deserializers).map_err(|message| unreadable(&message))?
+                json::object(&*columns.decoded(record)?, deserializers)
+                    .map_err(|message| unreadable(&message))?
             }
         };
         let object = match delivery_count {
@@ -150,22 +159,25 @@ fn log_line(record: &ConsumerRecord) -> String {
 }
 
 impl Columns {
-    fn configure(properties: &Properties) -> Self {
+    /// With `uses_registry`, keys and values without a deserializer have schemas.
+    fn configure(properties: &Properties, uses_registry: bool) -> Result<Self> {
         let is_on = |name, default| {
             let value = properties.get(name);
             value.map_or(default, |value| value.trim().eq_ignore_ascii_case("true"))
         };
         let bytes =
             |name, default: &str| properties.get(name).unwrap_or(default).as_bytes().to_vec();
-        Self {
+        let (is_key, is_value) = (is_on("print.key", false), is_on("print.value", true));
+        let printed = [Part::Key, Part::Value].into_iter().filter(|it| it.choose(is_key, is_value));
+        Ok(Self {
             is_timestamp: is_on("print.timestamp", false),
             is_partition: is_on("print.partition", false),
             is_offset: is_on("print.offset", false),
             is_delivery: is_on("print.delivery", false),
             is_epoch: is_on("print.epoch", false),
             is_headers: is_on("print.headers", false),
-            is_key: is_on("print.key", false),
-            is_value: is_on("print.value", true),
+            is_key,
+            is_value,
             key_separator: bytes("key.separator", "\t"),
             line_separator: bytes("line.separator", "\n"),
             headers_separator: bytes("headers.separator", ","),
@@ -173,7 +185,19 @@ impl Columns {
             key: deserializer(properties, "key.deserializer"),
             value: deserializer(properties, "value.deserializer"),
             headers: deserializer(properties, "headers.deserializer"),
-        }
+            schemas: Schemas::configure(properties, printed, uses_registry)?,
+        })
+    }
+
+    /// A failure of the registry stays a [`schema::Error`], because it is not the record's fault.
+    fn decoded<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
+        self.schemas.decode(record).map_err(|error| match error.kind() {
+            schema::ErrorKind::Data => {
+                let (partition, offset) = (record.topic_partition(), record.offset);
+                unreadable(&format!("offset {offset} of {partition}: {error}"))
+            }
+            _ => error.into(),
+        })
     }
 
     fn write(
@@ -222,7 +246,7 @@ impl Columns {
 /// The deserializer for a property. An unknown class causes a warning, and bytes are printed as
 /// they are.
 fn deserializer(properties: &Properties, name: &str) -> Option<Deserializer> {
-    let class = properties.get(name)?;
+    let class = properties.get(name).filter(|class| !schemas::is_deserializer(class))?;
     let deserializer = Deserializer::of_class(class);
     if deserializer.is_none() {
         let error = format!("ERROR Unable to instantiate a deserializer from {class}");

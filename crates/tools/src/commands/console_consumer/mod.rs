@@ -14,6 +14,7 @@ mod deserializer;
 mod formatter;
 mod json;
 mod options;
+mod schemas;
 pub mod share;
 mod source;
 
@@ -23,6 +24,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
 use client::ConsumerRecord;
+use schema::Format;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals, StopSignal};
@@ -33,9 +35,10 @@ use self::formatter::Formatter;
 use self::source::Records;
 use crate::cluster;
 use crate::commands::print_version;
+use crate::schemas::class_of;
 use crate::system::Random;
 
-pub use options::TOOL;
+pub use options::{SCHEMA_TOOL, TOOL};
 
 /// The size of buffered text at which it is written.
 const TEXT_BYTES_MAX: usize = 1 << 20;
@@ -53,6 +56,19 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         writeln!(out, "{warning}")?;
     }
     cluster::run_beside(consume(arguments, out))
+}
+
+/// As [`run`], with Confluent's formatter as the default: `kafka-avro-console-consumer` and its
+/// twins, which print records of any format.
+///
+/// # Errors
+/// As [`run`].
+pub fn run_with_schemas(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let (random, class) = (Random::number() as u32, class_of(Format::Avro, "Formatter"));
+    match arguments::read_with(&SCHEMA_TOOL, &class, &call.program, &call.arguments, random)? {
+        Some(arguments) => cluster::run_beside(consume(arguments, out)),
+        None => print_version(out),
+    }
 }
 
 async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode> {
@@ -101,6 +117,8 @@ enum End {
     Consumer(Error),
     /// A record cannot be formatted.
     Formatter(Error),
+    /// The registry has not provided a schema. The record is neither printed nor skipped.
+    Registry(Error),
     /// The output is closed or cannot be written.
     Output(io::Error),
 }
@@ -122,7 +140,7 @@ fn tell(end: &End) -> ExitCode {
                 return ExitCode::FAILURE;
             }
         }
-        End::Formatter(error) => {
+        End::Formatter(error) | End::Registry(error) => {
             cluster::log_error(UNKNOWN, &error.to_string());
             return ExitCode::FAILURE;
         }
@@ -215,6 +233,7 @@ impl<'a> Printing<'a> {
             };
             let end = match shown {
                 Ok(()) => None,
+                Err(error) if error.is::<schema::Error>() => Some(End::Registry(error)),
                 Err(error) if self.is_error_skipped => {
                     let what = "Error processing message, skipping this message:";
                     cluster::log_error(what, &error.to_string());
@@ -223,7 +242,7 @@ impl<'a> Printing<'a> {
                 }
                 Err(error) => Some(End::Formatter(error)),
             };
-            let done = index + 1;
+            let done = index + usize::from(!matches!(end, Some(End::Registry(_))));
             let is_last = done == count || end.is_some();
             if is_last || self.text.len() >= TEXT_BYTES_MAX {
                 if let Err(error) = self.write() {

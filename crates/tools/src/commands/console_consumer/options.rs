@@ -10,6 +10,13 @@ pub const TOOL: Tool = Tool {
     options: OPTIONS,
 };
 
+pub const SCHEMA_TOOL: Tool = Tool {
+    about: "Reads records in Avro, Protobuf or JSON Schema and prints them as JSON. Further \
+            formatter properties: schema.registry.url (http://localhost:8081), print.schema.ids, \
+            schema.id.separator (tab).",
+    options: OPTIONS,
+};
+
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::BOOTSTRAP_SERVER,
     OptionSpec::optional("topic", "TOPIC", "The topic to read."),

@@ -91,11 +91,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     properties.set("group.id", group.as_deref().unwrap_or(NAME));
     properties.set_default("client.id", NAME);
     let (count_max, timeout_ms) = arguments::limits(&values).map_err(refuse)?;
-    if let Some(count) = count_max.filter(|count| (1..POLL_RECORDS_MAX).contains(count)) {
-        properties.set_default("max.poll.records", count.to_string());
+    if let Some(count) = count_max.filter(|count| *count > 0) {
+        properties.set_default("max.poll.records", count.min(POLL_RECORDS_MAX).to_string());
         properties.set_default("share.acquire.mode", "record_limit");
     }
-    let formatter = arguments::formatter(&values, &refuse)?;
+    let formatter = arguments::formatter(&values, super::Formatter::DEFAULT, &refuse)?;
     let is_error_skipped = values.has("reject-message-on-error");
     let mut printing = Printing::new(formatter, is_error_skipped, count_max, out);
     let timeout = timeout_ms.map(Duration::from_millis);

@@ -8,11 +8,14 @@
 
 use anyhow::Result;
 use client::Properties;
+use schema::Format;
 use terminal::arguments::Values;
 
 use super::line_reader::LineFormat;
-use super::options::TOOL;
+use super::options::{SCHEMA_TOOL, TOOL};
+use super::schemas::GivenSchema;
 use crate::cluster;
+use crate::schemas::format_of;
 
 #[derive(Debug)]
 pub(super) struct Arguments {
@@ -23,24 +26,33 @@ pub(super) struct Arguments {
     /// Whether `linger.ms` was not set explicitly.
     pub(super) is_linger_default: bool,
     pub(super) lines: LineFormat,
+    /// Empty if keys and values are sent as they are.
+    pub(super) schemas: Vec<GivenSchema>,
     pub(super) producer: Properties,
     /// Deprecation warnings for standard output.
     pub(super) warnings: Vec<String>,
 }
 
-/// Reads the arguments behind `program`. Returns none for `--version`.
+/// Reads the arguments behind `program`. `format` selects the default reader. Returns none
+/// for `--version`.
 ///
 /// # Errors
 /// When they are not arguments of this tool, or a file cannot be read.
-pub(super) fn read(program: &str, arguments: &[String]) -> Result<Option<Arguments>> {
-    let values = TOOL.read(program, arguments)?.values;
+pub(super) fn read(
+    program: &str,
+    arguments: &[String],
+    format: Option<Format>,
+) -> Result<Option<Arguments>> {
+    let tool = if format.is_some() { &SCHEMA_TOOL } else { &TOOL };
+    let values = tool.read(program, arguments)?.values;
     if values.has("version") {
         return Ok(None);
     }
-    let refuse = |message: String| TOOL.refusal(program, &message);
+    let refuse = |message: String| tool.refusal(program, &message);
     let warnings = deprecations(&values).map_err(refuse)?;
     let reader = values.last("line-reader").unwrap_or(LINE_READER);
-    if reader != LINE_READER {
+    let format = if values.has("line-reader") { format_of(reader, "Reader") } else { format };
+    if reader != LINE_READER && format.is_none() {
         let reason = "classes of Java cannot be loaded here; there is org.apache.kafka.tools.";
         let message = format!("line reader {reader}: {reason}LineMessageReader");
         return Err(refuse(message).into());
@@ -53,6 +65,8 @@ pub(super) fn read(program: &str, arguments: &[String]) -> Result<Option<Argumen
     let is_linger_default = !values.has("timeout") && producer.get("linger.ms").is_none();
     merge(&mut producer, &values).map_err(refuse)?;
     let lines = LineFormat::configure(&reader)?;
+    let schemas = format.map(|format| GivenSchema::read_all(format, &reader, lines.has_key()));
+    let schemas = schemas.transpose()?.unwrap_or_default();
     cluster::warn_of_unknown(&reader);
     let text = |long| values.last(long).unwrap_or_default().to_owned();
     Ok(Some(Arguments {
@@ -61,6 +75,7 @@ pub(super) fn read(program: &str, arguments: &[String]) -> Result<Option<Argumen
         is_sync: values.has("sync"),
         is_linger_default,
         lines,
+        schemas,
         producer,
         warnings,
     }))
@@ -168,7 +183,7 @@ mod tests {
 
     fn read_line(line: &str) -> Result<Option<Arguments>> {
         let line = format!("{SERVER} {line}");
-        read("tool", &words(&line))
+        read("tool", &words(&line), None)
     }
 
     fn arguments(line: &str) -> Arguments {
@@ -233,7 +248,7 @@ mod tests {
         };
         check("--batch-size x", "Cannot parse argument 'x' of option batch-size");
         check("--line-reader a.B", "line reader a.B: classes of Java cannot be loaded here");
-        let error = read("tool", &[]).unwrap_err().to_string();
+        let error = read("tool", &[], None).unwrap_err().to_string();
         let expected = "Missing required argument \"[bootstrap-server]\"";
         assert!(error.starts_with(expected), "{error}");
     }

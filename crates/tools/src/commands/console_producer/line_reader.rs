@@ -73,6 +73,10 @@ impl LineFormat {
         })
     }
 
+    pub(super) const fn has_key(&self) -> bool {
+        self.key_separator.is_some()
+    }
+
     /// The record of a line; lines are numbered from 1.
     ///
     /// # Errors

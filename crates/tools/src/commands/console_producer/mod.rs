@@ -12,6 +12,7 @@ mod arguments;
 mod input;
 mod line_reader;
 mod options;
+mod schemas;
 mod sending;
 
 use std::io::{self, IsTerminal};
@@ -19,6 +20,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use schema::Format;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
@@ -27,11 +29,12 @@ use tokio::time::timeout;
 use self::arguments::Arguments;
 use self::input::{Lines, Next};
 use self::line_reader::LineFormat;
+use self::schemas::Encoder;
 use self::sending::{OnArrival, Sending};
 use crate::cluster;
 use crate::commands::print_version;
 
-pub use options::TOOL;
+pub use options::{SCHEMA_TOOL, TOOL};
 
 /// The bytes of a line that Linux keeps for programs that read a terminal line by line. It drops
 /// the rest silently.
@@ -46,7 +49,7 @@ const IDLE: Duration = Duration::from_millis(2);
 /// When the arguments are none, a line cannot be read as they say, or a line could not be sent that
 /// was waited for.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    let Some(arguments) = arguments::read(&call.program, &call.arguments)? else {
+    let Some(arguments) = arguments::read(&call.program, &call.arguments, None)? else {
         return print_version(out);
     };
     for warning in &arguments.warnings {
@@ -55,7 +58,23 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     cluster::run_beside(produce(arguments, out))
 }
 
+/// As [`run`], with Confluent's reader for a format as the default: `kafka-avro-console-producer`
+/// and its twins.
+///
+/// # Errors
+/// As [`run`], and when a line does not match its schema.
+pub fn run_with_schemas(format: Format, call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    match arguments::read(&call.program, &call.arguments, Some(format))? {
+        Some(arguments) => cluster::run_beside(produce(arguments, out)),
+        None => print_version(out),
+    }
+}
+
 async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode> {
+    let mut encoders = Vec::new();
+    for given in arguments.schemas {
+        encoders.push(given.into_encoder().await?);
+    }
     let mut signals = Signals::catch(OnHangup::Stop).context("catch signals")?;
     let (servers, topic) = (arguments.bootstrap_servers, arguments.topic);
     let is_json = out.objects().is_some();
@@ -71,6 +90,7 @@ async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     let mut typed = Typed {
         topic,
         format: arguments.lines,
+        encoders,
         lines: Lines::of(io::stdin()),
         is_sync: arguments.is_sync,
         is_hasty: arguments.is_linger_default,
@@ -89,6 +109,7 @@ async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
 struct Typed {
     topic: String,
     format: LineFormat,
+    encoders: Vec<Encoder>,
     lines: Lines,
     is_sync: bool,
     /// Whether queued records are sent while no lines come.
@@ -113,7 +134,10 @@ impl Typed {
                 );
                 continue;
             }
-            let record = self.format.record(&self.topic, number, &line)?;
+            let mut record = self.format.record(&self.topic, number, &line)?;
+            for encoder in &self.encoders {
+                encoder.encode(&mut record, number).await?;
+            }
             match self.is_sync {
                 true => sending.send_and_wait(record).await?,
                 false => sending.send(record).await,

@@ -10,6 +10,14 @@ pub const TOOL: Tool = Tool {
     options: OPTIONS,
 };
 
+pub const SCHEMA_TOOL: Tool = Tool {
+    about: "Reads lines of JSON and writes each to a topic as a record with a schema. Further \
+            reader properties: schema.registry.url (http://localhost:8081); value.schema, \
+            value.schema.file, value.schema.id or use.latest.version; value.refs, \
+            value.schema.full.name; the same with key, or key.serializer.",
+    options: OPTIONS,
+};
+
 const OPTIONS: &[OptionSpec] = &[
     OptionSpec::BOOTSTRAP_SERVER,
     OptionSpec::required("topic", "TOPIC", "The topic to write to."),
@@ -74,7 +82,8 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::optional(
         "line-reader",
         "CLASS",
-        "The class that reads lines. Only org.apache.kafka.tools.LineMessageReader is supported.",
+        "The class that reads lines: org.apache.kafka.tools.LineMessageReader, or a reader of \
+         io.confluent.kafka.formatter.",
     ),
     OptionSpec::optional(
         "reader-property",

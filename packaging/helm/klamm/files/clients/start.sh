@@ -21,7 +21,7 @@ replace() {
 # A store is reloaded when its content changes. Without a CA, a peer's own certificate and its chain are trusted.
 write_stores() {
     local name trusted
-    for name in cluster own connect; do
+    for name in cluster own connect registry; do
         trusted=$secrets/$name-tls/ca.crt
         [[ -s $trusted ]] || trusted=$secrets/$name-tls/tls.crt
         [[ ! -e $trusted ]] || replace "$name-trusted.pem" <"$trusted" || return
@@ -37,6 +37,11 @@ password() {
     text=$(<"$1")
     [[ $text && $text != *[$'\r\n']* ]] || fail "the password of $2 is empty, or contains a line break"
     printf %s "$text"
+}
+
+# Prints the password of a component's REST API, if it has one.
+rest_password() {
+    [[ ! -d $secrets/$1-rest ]] || password "$secrets/$1-rest/password" "$1.passwordSecret"
 }
 
 # Takes the key of the advertised host, and the prefixes of the clients that log in.
@@ -61,15 +66,17 @@ if [[ -d $secrets/own-tls ]]; then
     # Follows a renewed certificate. The loop ends with the container.
     while sleep 10; do write_stores || true; done &
 fi
-rest_password=
-[[ ! -d $secrets/rest ]] || rest_password=$(password "$secrets/rest/password" "${COMPONENT/console/connect}.passwordSecret")
 
 if [[ $COMPONENT == console ]]; then
-    [[ ! $rest_password ]] || export KLAMM_CONNECT_USER=admin:$rest_password
+    for_connect=$(rest_password connect)
+    for_registry=$(rest_password registry)
+    [[ ! $for_connect ]] || export KLAMM_CONNECT_USER=admin:$for_connect
+    [[ ! $for_registry ]] || export KLAMM_SCHEMA_REGISTRY_USER=admin:$for_registry
     exec klamm console --host "$any_address" "$@"
 fi
-escaped=${rest_password//\\/\\\\}
-[[ ! $rest_password ]] || echo "admin=${escaped// /\\ }" >"$run/rest-users"
+escaped=$(rest_password "$COMPONENT")
+escaped=${escaped//\\/\\\\}
+[[ ! $escaped ]] || echo "admin=${escaped// /\\ }" >"$run/rest-users"
 if [[ $COMPONENT == registry ]]; then
     worker_properties host.name kafkastore. >"$run/worker.properties"
     exec klamm schema-registry-start "$run/worker.properties"

@@ -43,6 +43,7 @@ fn kafka_uis_connections_and_listener_are_translated() {
     check_kafka_ui(connect, "--connect=c:1 ");
     check_kafka_ui(connect, "KLAMM_CONNECT_USER=u:p\n");
     check_kafka_ui("SERVER_PORT=81 SERVER_SERVLET_CONTEXT_PATH=/ui", "=http://localhost:81/ui\n");
+    check_kafka_ui("~SCHEMAREGISTRY=http://r:8081", "--schema-registry=http://r:8081");
     check_kafka_ui("~SCHEMAREGISTRYAUTH_PASSWORD=p", "ignores KAFKA_CLUSTERS_0_SCHEMAREGISTRYAUTH");
     check_kafka_ui("KAFKA_CLUSTERS_1_READONLY=true", "ignores KAFKA_CLUSTERS_1_READONLY");
 }

@@ -29,7 +29,8 @@ impl Layout {
         let (fields, headers) = (resolve(&options.fields)?, resolve(&options.headers)?);
         let ((before, old_row), (after, row)) =
             (find(envelope, "before")?, find(envelope, "after")?);
-        if old_row != row || !matches!(row.kind, Type::Struct(_)) {
+        // A converter may give the two fields different parameters, such as their Protobuf tags.
+        if old_row.kind != row.kind || !matches!(row.kind, Type::Struct(_)) {
             return Err(Error::data("before and after must be structs with the same schema"));
         }
         let deleted = Field::new("__deleted", Schema::optional(Type::String));

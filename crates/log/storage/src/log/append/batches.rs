@@ -5,7 +5,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::legacy::{batch_of_messages, is_message_set};
 use protocol::records::{
     AppendPosition, BatchError, BatchHeader, Batches, Placement, ProduceError, ProduceRules,
-    StoredBatch, StoredBatches, TimestampType, rebuild_produce, validate_produce,
+    StoredBatch, StoredBatches, StoredRecords, TimestampType, rebuild_produce, validate_produce,
 };
 
 use super::{AppendError, Codecs, LeaderAppend};
@@ -190,6 +190,20 @@ pub(super) fn check_batches(batches: &[u8], config: &LogConfig) -> Result<(), Ap
         batch.check_crc()?;
     }
     Ok(())
+}
+
+impl Codecs {
+    /// Walks the records of a produced batch, with the limit of an append.
+    ///
+    /// # Errors
+    /// When they cannot be decompressed.
+    pub fn records_of<'a>(
+        &'a mut self,
+        batch: &StoredBatch<'a>,
+        config: &LogConfig,
+    ) -> Result<StoredRecords<'a>, BatchError> {
+        batch.records(&mut self.decompressor, inflated_bytes_max(config))
+    }
 }
 
 /// Small batches may inflate to as much as those of the default size may.

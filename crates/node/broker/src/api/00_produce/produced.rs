@@ -250,11 +250,13 @@ impl ProducedPartition {
         topic: &str,
         failure: &ProduceFailure,
     ) -> Vec<BatchIndexAndErrorMessage<'static>> {
-        let records = failure.records.iter();
+        let records = failure.records.iter().map(|it| (it.batch_index, self.violation(topic, it)));
+        let violations = failure.violations.iter().map(|it| (it.batch_index, it.message.clone()));
         records
-            .map(|record| BatchIndexAndErrorMessage {
-                batch_index: record.batch_index,
-                batch_index_error_message: Some(self.violation(topic, record).into()),
+            .chain(violations)
+            .map(|(batch_index, message)| BatchIndexAndErrorMessage {
+                batch_index,
+                batch_index_error_message: Some(message.into()),
             })
             .collect()
     }

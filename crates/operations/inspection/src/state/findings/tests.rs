@@ -35,6 +35,7 @@ fn healthy() -> Snapshot {
     let report = BrokerReport {
         findings: Ok(Vec::new()),
         log_dirs: Ok(vec![directory]),
+        has_schema_registry: false,
         producers_error: None,
         quorum: quorum.clone(),
     };
@@ -87,6 +88,14 @@ fn quorum(snapshot: &mut Snapshot) -> &mut Quorum {
 #[test]
 fn a_healthy_cluster_has_no_findings() {
     check(|_| (), &[]);
+}
+
+#[test]
+fn brokers_without_a_schema_registry_are_named_if_others_have_one() {
+    let found =
+        check(|it| report(it, 2).has_schema_registry = true, &["schema-validation-partial"]);
+    assert!(found[0].message.contains(": 1, 3. "));
+    check(|it| (1..=3).for_each(|id| report(it, id).has_schema_registry = true), &[]);
 }
 
 #[test]

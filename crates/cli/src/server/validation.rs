@@ -1,0 +1,220 @@
+//! A broker's validation of records, with the client of a schema registry.
+//!
+//! Invariants:
+//! - A topic has one look-up at a time, and at most 100 per second. Bad ids in one topic do not
+//!   delay another topic.
+//! - After its first invalid record, a batch causes no look-up.
+//! - A look-up outlasts the request that began it, so a slow registry fills the cache too.
+
+use std::collections::HashMap;
+use std::pin::{Pin, pin};
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+
+use broker::schemas::{SchemaValidator, SchemaViolation, Verdict};
+use config::{BrokerConfig, SchemaValidation, SubjectRule};
+use protocol::records::{RecordView, StoredRecords};
+use protocol::sync::lock;
+use schema::formats::Frame;
+use schema::{Error, ErrorKind, Format, Part, Registry, SchemaId, SubjectStrategy, Writer};
+use tokio::sync::oneshot;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+
+const LOOKUP_INTERVAL: Duration = Duration::from_millis(10);
+const SLOW_LOOKUP: Duration = Duration::from_secs(2);
+/// The number of records that a response names.
+const VIOLATION_COUNT_MAX: usize = 1000;
+
+#[derive(Debug)]
+struct Validator {
+    registry: Registry,
+    /// The locks of the topics that have a look-up.
+    turns: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
+    is_failing: Arc<AtomicBool>,
+}
+
+/// The validation of the keys or of the values of one batch.
+struct PartCheck<'a> {
+    registry: &'a Registry,
+    topic: &'a str,
+    part: Part,
+    strategy: SubjectStrategy,
+    checks_payload: bool,
+    /// The last valid schema, with the indexes of its Protobuf message.
+    accepted: Option<(Arc<Writer>, Vec<usize>)>,
+    /// The schema that the last look-up has refused.
+    refused: Option<(SchemaId, Error)>,
+}
+
+/// None without a URL. Invalid settings do not prevent the start, because only topics with
+/// validation need them.
+pub(super) fn validator(config: &BrokerConfig) -> Option<Arc<dyn SchemaValidator>> {
+    let settings = config.settings().schema_registry();
+    settings.get("schema.registry.url")?;
+    let registry = Registry::new(settings.iter());
+    let registry = registry.inspect_err(|error| warn!("cannot validate schemas: {error}")).ok()?;
+    Some(Arc::new(Validator { registry, turns: Mutex::default(), is_failing: Arc::default() }))
+}
+
+impl SchemaValidator for Validator {
+    fn validate<'a>(
+        &'a self,
+        topic: &'a str,
+        rules: SchemaValidation,
+        records: StoredRecords<'a>,
+    ) -> Pin<Box<dyn Future<Output = Verdict> + Send + 'a>> {
+        let mut checks =
+            [(Part::Key, rules.key), (Part::Value, rules.value)].map(|(part, rule)| {
+                Some(PartCheck {
+                    registry: &self.registry,
+                    topic,
+                    part,
+                    strategy: match rule? {
+                        SubjectRule::Topic => SubjectStrategy::TopicName,
+                        SubjectRule::Record => SubjectStrategy::RecordName,
+                        SubjectRule::TopicAndRecord => SubjectStrategy::TopicRecordName,
+                    },
+                    checks_payload: rules.checks_payload,
+                    accepted: None,
+                    refused: None,
+                })
+            });
+        Box::pin(async move {
+            let mut violations = Vec::new();
+            // The append refuses a batch with a malformed record.
+            for (batch_index, record) in (0..).zip(records.map_while(Result::ok)) {
+                for check in checks.iter_mut().flatten() {
+                    let mut checked = check.check(&record);
+                    if is_unresolved(&checked) {
+                        if !violations.is_empty() {
+                            continue;
+                        }
+                        checked = Box::pin(self.look_up(check, &record)).await?;
+                    }
+                    if let Err(error) = checked {
+                        let part = check.part;
+                        let message = format!("Topic {topic} refuses the {part}: {error}");
+                        violations.push(SchemaViolation { batch_index, message });
+                        break;
+                    }
+                }
+                if violations.len() == VIOLATION_COUNT_MAX {
+                    break;
+                }
+            }
+            Ok(violations)
+        })
+    }
+}
+
+impl Validator {
+    /// Repeats a check until the cache has its schema. Fails if the registry does.
+    async fn look_up(
+        &self,
+        check: &mut PartCheck<'_>,
+        record: &RecordView<'_>,
+    ) -> Result<schema::Result<()>, String> {
+        loop {
+            let turn = self.turn_of(check.topic).lock_owned().await;
+            let missing = match check.check(record) {
+                Err(error) if error.kind() == ErrorKind::Unresolved => error,
+                checked => return Ok(checked),
+            };
+            let (registry, is_failing) = (self.registry.clone(), Arc::clone(&self.is_failing));
+            let (sender, resolved) = oneshot::channel();
+            tokio::spawn(async move {
+                let mut resolving = pin!(registry.resolve(missing));
+                let result = match timeout(SLOW_LOOKUP, &mut resolving).await {
+                    Ok(result) => result,
+                    Err(_) => {
+                        warn!("the schema registry is slow, so records with new schemas wait");
+                        resolving.await
+                    }
+                };
+                log_change(&is_failing, result.as_ref().err());
+                drop(sender.send(result));
+                sleep(LOOKUP_INTERVAL).await;
+                drop(turn);
+            });
+            match resolved.await.map_err(|_| "the broker is stopping")? {
+                Ok(()) if is_unresolved(&check.check(record)) => {}
+                Ok(()) => return Ok(check.check(record)),
+                Err(error) if error.kind() == ErrorKind::Data => {
+                    let frame = check.frame(record).and_then(Result::ok);
+                    check.refused = frame.map(|frame| (frame.id, error.clone()));
+                    return Ok(Err(error));
+                }
+                // The details are for the operator, not for every producer.
+                Err(_) => return Err("the schema registry has failed; see the broker's log".into()),
+            }
+        }
+    }
+
+    fn turn_of(&self, topic: &str) -> Arc<tokio::sync::Mutex<()>> {
+        let mut turns = lock(&self.turns);
+        turns.get(topic).and_then(Weak::upgrade).unwrap_or_else(|| {
+            let turn = Arc::default();
+            turns.retain(|_, it| it.strong_count() > 0);
+            turns.insert(topic.to_owned(), Arc::downgrade(&turn));
+            turn
+        })
+    }
+}
+
+impl PartCheck<'_> {
+    /// None if the part is null.
+    fn frame<'r>(&self, record: &RecordView<'r>) -> Option<schema::Result<Frame<'r>>> {
+        let bytes = self.part.choose(record.key, record.value)?;
+        let header = record.headers().filter(|it| it.key == self.part.header().as_bytes()).last();
+        Some(Frame::parse(bytes, header.and_then(|it| it.value)).map_err(Error::from))
+    }
+
+    fn check(&mut self, record: &RecordView<'_>) -> schema::Result<()> {
+        let Some(frame) = self.frame(record).transpose()? else { return Ok(()) };
+        if let Some((writer, message)) = self.accepted.as_ref().filter(|it| it.0.id == frame.id) {
+            let schema = writer.definition.schema();
+            let payload = frame.payload(schema.format())?;
+            if payload.message == *message {
+                return if self.checks_payload { Ok(schema.validate(&payload)?) } else { Ok(()) };
+            }
+        }
+        self.accepted = Some(self.find(&frame).map_err(|error| match &self.refused {
+            Some((id, refusal)) if *id == frame.id => refusal.clone(),
+            _ => error,
+        })?);
+        self.check(record)
+    }
+
+    /// The schema of a frame, if the right subject has it.
+    fn find(&self, frame: &Frame<'_>) -> schema::Result<(Arc<Writer>, Vec<usize>)> {
+        let writer = self.registry.schema(frame.id, None)?;
+        let schema = writer.definition.schema();
+        let message = frame.payload(schema.format())?.message;
+        if schema.format() == Format::Protobuf {
+            schema.message(&message)?;
+        }
+        let name = schema.record_name(&message);
+        let subject = self.strategy.subject(self.topic, self.part, name.as_deref());
+        let subject = subject.ok_or_else(|| {
+            Error::new(ErrorKind::Data, format!("the schema {} has no record name", frame.id))
+        })?;
+        self.registry.schema(frame.id, Some(&subject))?;
+        Ok((writer, message))
+    }
+}
+
+fn is_unresolved(checked: &schema::Result<()>) -> bool {
+    checked.as_ref().is_err_and(|error| error.kind() == ErrorKind::Unresolved)
+}
+
+/// Logs the start and the end of an outage.
+fn log_change(is_failing: &AtomicBool, error: Option<&Error>) {
+    let failure = error.filter(|it| it.kind() != ErrorKind::Data);
+    match (is_failing.swap(failure.is_some(), Ordering::Relaxed), failure) {
+        (false, Some(error)) => warn!("records with new schemas are refused for now: {error}"),
+        (true, None) => info!("the schema registry is available again"),
+        _ => {}
+    }
+}

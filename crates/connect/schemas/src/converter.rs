@@ -1,0 +1,202 @@
+//! A converter for any format: the caches of both directions, and the wait for the registry.
+
+use std::collections::HashMap;
+use std::marker::PhantomData;
+
+use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Value};
+use connect_api::{
+    Bytes, ConfigMap, Converter, ConverterRole, Error, Preparation, RawHeader, Result,
+};
+use schema::formats::DataError;
+use schema::{Definition, Encode, ErrorKind, Format, Opened, Part, Registry, SchemaId};
+
+use crate::options::Options;
+
+const READ_SCHEMA_COUNT_MAX: usize = 1000;
+/// The nesting of a schema that is read.
+pub(crate) const DEPTH_MAX: usize = 100;
+
+pub(crate) type Converted<T> = Result<T, DataError>;
+
+/// The correspondence between a format and Connect's data model. No schema means schemaless data.
+pub(crate) trait Mapping: Send + 'static {
+    const FORMAT: Format;
+
+    fn schema_text(options: Options, schema: Option<&Schema>) -> Converted<String>;
+
+    /// Appends the payload of data that is not null.
+    fn write(
+        options: Options,
+        data: &SchemaAndValue,
+        writer: &Definition,
+        out: &mut Vec<u8>,
+    ) -> Converted<()>;
+
+    fn connect_schema(options: Options, writer: &Definition) -> Converted<Option<Schema>>;
+
+    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value>;
+}
+
+pub(crate) struct SchemaConverter<M> {
+    registry: Registry,
+    part: Part,
+    options: Options,
+    written: SchemaCache<Definition>,
+    schemaless: Option<Definition>,
+    /// By id and Protobuf message. A full cache is emptied.
+    read: HashMap<(SchemaId, Vec<usize>), Option<Schema>>,
+    /// The cache miss of the last conversion, or the reason why its schema cannot be converted.
+    pending: Option<schema::Error>,
+    mapping: PhantomData<M>,
+}
+
+struct Outgoing<'a, M> {
+    options: Options,
+    data: &'a SchemaAndValue,
+    definition: Definition,
+    mapping: PhantomData<M>,
+}
+
+impl<M: Mapping> SchemaConverter<M> {
+    pub(crate) fn new(config: &ConfigMap, role: ConverterRole) -> Result<Self> {
+        if role == ConverterRole::Header {
+            return Err(Error::config("a converter with a schema registry cannot convert headers"));
+        }
+        Ok(Self {
+            options: Options::read(config, M::FORMAT)?,
+            registry: Registry::new(config.iter()).map_err(failure)?,
+            part: if role == ConverterRole::Key { Part::Key } else { Part::Value },
+            written: SchemaCache::default(),
+            schemaless: None,
+            read: HashMap::new(),
+            pending: None,
+            mapping: PhantomData,
+        })
+    }
+
+    fn definition(&mut self, schema: Option<&Schema>) -> Result<Definition> {
+        let derive = || {
+            let text = M::schema_text(self.options, schema).map_err(invalid)?;
+            Definition::parse(M::FORMAT, &text).map_err(|error| {
+                Error::data(format!("{error}; scrub.invalid.names=true replaces invalid names"))
+            })
+        };
+        match (schema, &mut self.schemaless) {
+            (Some(schema), _) => self.written.get_or_derive(schema, derive).cloned(),
+            (None, Some(definition)) => Ok(definition.clone()),
+            (None, none) => Ok(none.insert(derive()?).clone()),
+        }
+    }
+
+    fn write(
+        &mut self,
+        topic: &str,
+        data: &SchemaAndValue,
+        headers: Option<&mut Vec<RawHeader>>,
+    ) -> Result<Option<Bytes>> {
+        if data.value.is_null() {
+            return Ok(None);
+        }
+        let definition = self.definition(data.schema.as_ref());
+        let definition = definition.map_err(|it| self.note(unconvertible(it.message)))?;
+        let mut bytes = Vec::new();
+        let value = Outgoing { options: self.options, data, definition, mapping: self.mapping };
+        let id = self.registry.encode((topic, self.part), &value, headers.is_some(), &mut bytes);
+        let id = id.map_err(|error| self.note(error))?;
+        if let Some(headers) = headers {
+            self.part.set_id_in(headers, id);
+        }
+        Ok(Some(bytes.into()))
+    }
+
+    /// Any error but that of a record goes to the preparation, whose failure no tolerance skips.
+    fn note(&mut self, error: schema::Error) -> Error {
+        self.pending = (error.kind() != ErrorKind::Data).then(|| error.clone());
+        failure(error)
+    }
+}
+
+impl<M: Mapping> Converter for SchemaConverter<M> {
+    fn encode(&mut self, topic: &str, data: &SchemaAndValue) -> Result<Option<Bytes>> {
+        self.write(topic, data, None)
+    }
+
+    fn decode(&mut self, topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue> {
+        self.decode_with_headers(topic, bytes, &[])
+    }
+
+    fn encode_with_headers(
+        &mut self,
+        topic: &str,
+        data: &SchemaAndValue,
+        headers: &mut Vec<RawHeader>,
+    ) -> Result<Option<Bytes>> {
+        self.write(topic, data, Some(headers))
+    }
+
+    fn decode_with_headers(
+        &mut self,
+        _: &str,
+        bytes: Option<&Bytes>,
+        headers: &[RawHeader],
+    ) -> Result<SchemaAndValue> {
+        let Some(bytes) = bytes else { return Ok(SchemaAndValue::NULL) };
+        let opened =
+            self.registry.open(bytes, self.part.id_in(headers)).map_err(|it| self.note(it))?;
+        let key = (opened.id(), opened.payload.message.clone());
+        let schema = match self.read.get(&key) {
+            Some(schema) => schema.clone(),
+            None => {
+                let schema = M::connect_schema(self.options, &opened.definition());
+                let schema = schema.map_err(|it| self.note(unconvertible(it)))?;
+                if self.read.len() >= READ_SCHEMA_COUNT_MAX {
+                    self.read.clear();
+                }
+                self.read.entry(key).or_insert(schema).clone()
+            }
+        };
+        Ok(SchemaAndValue { value: M::read(schema.as_ref(), &opened).map_err(invalid)?, schema })
+    }
+
+    fn take_preparation(&mut self) -> Option<Preparation> {
+        let (pending, registry) = (self.pending.take()?, self.registry.clone());
+        Some(Box::pin(async move { registry.resolve(pending).await.map_err(failure) }))
+    }
+}
+
+impl<M: Mapping> Encode for Outgoing<'_, M> {
+    fn definition(&self) -> schema::Result<Option<Definition>> {
+        Ok(Some(self.definition.clone()))
+    }
+
+    fn write(&self, writer: &Definition, out: &mut Vec<u8>) -> schema::Result<()> {
+        Ok(M::write(self.options, self.data, writer, out)?)
+    }
+}
+
+/// After a refusal, the task is restarted: an operator may change the registry's settings.
+fn failure(error: schema::Error) -> Error {
+    let new = match error.kind() {
+        ErrorKind::Config => Error::config,
+        ErrorKind::Data => Error::data,
+        ErrorKind::Unavailable | ErrorKind::Unresolved => Error::retriable,
+        _ => Error::failed,
+    };
+    new(error.to_string())
+}
+
+fn unconvertible(cause: impl std::fmt::Display) -> schema::Error {
+    schema::Error::new(ErrorKind::Config, format!("cannot convert the schema: {cause}"))
+}
+
+fn invalid(error: DataError) -> Error {
+    Error::data(error.to_string())
+}
+
+pub(crate) fn mismatch() -> DataError {
+    DataError::new("the value does not have the type of its schema")
+}
+
+pub(crate) fn recursive() -> DataError {
+    DataError::new("Connect has no schema for a type that is recursive, or nested this deeply")
+}

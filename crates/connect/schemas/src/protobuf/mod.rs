@@ -1,0 +1,53 @@
+//! Protobuf. Connect's names and parameters are in Confluent's `field_meta` and `message_meta`.
+
+mod read;
+mod write;
+
+use connect_api::data::{Schema, SchemaAndValue, Value};
+use schema::formats::DataError;
+use schema::prost_reflect::DynamicMessage;
+use schema::prost_reflect::prost::Message;
+use schema::{Definition, Format, Opened};
+
+use crate::converter::{Converted, Mapping};
+use crate::options::Options;
+
+// The messages of the logical types.
+const DECIMAL: &str = "confluent.type.Decimal";
+const DATE: &str = "google.type.Date";
+const TIME: &str = "google.type.TimeOfDay";
+const TIMESTAMP: &str = "google.protobuf.Timestamp";
+/// The parameter with the number of a field.
+const TAG: &str = "io.confluent.connect.protobuf.Tag";
+const NANOSECONDS_PER_MS: i64 = 1_000_000;
+
+pub(crate) struct ProtobufMapping;
+
+impl Mapping for ProtobufMapping {
+    const FORMAT: Format = Format::Protobuf;
+
+    fn schema_text(options: Options, schema: Option<&Schema>) -> Converted<String> {
+        write::file(options, schema.ok_or_else(|| DataError::new("Protobuf needs a schema"))?)
+    }
+
+    fn write(
+        options: Options,
+        data: &SchemaAndValue,
+        writer: &Definition,
+        out: &mut Vec<u8>,
+    ) -> Converted<()> {
+        let descriptor = writer.schema().message(writer.message())?;
+        write::root(options, &descriptor, data)?.encode(out).map_err(DataError::new)
+    }
+
+    fn connect_schema(_: Options, writer: &Definition) -> Converted<Option<Schema>> {
+        read::schema(&writer.schema().message(writer.message())?).map(Some)
+    }
+
+    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value> {
+        let descriptor = opened.schema().message(&opened.payload.message)?;
+        let message =
+            DynamicMessage::decode(descriptor, opened.payload.bytes).map_err(DataError::new)?;
+        schema.map_or(Ok(Value::Null), |schema| read::message(schema, &message))
+    }
+}

@@ -1,0 +1,287 @@
+//! Writes Avro's binary encoding. The schema decides the type of each value.
+//!
+//! Invariant: nothing is dropped, and only floating-point numbers are rounded. A field that the
+//! schema lacks, and a decimal with too many places, are errors.
+
+use std::borrow::Cow;
+
+use bigdecimal::BigDecimal;
+
+use super::value::decimal_text;
+use super::{AvroSchema, Field, Kind, Node, NodeId, Value};
+use crate::limits::{Budget, DEPTH_MAX};
+use crate::{DataError, Json, varint};
+
+/// The largest change of a decimal's scale, which bounds the size of the result.
+const SCALE_CHANGE_MAX: u64 = 1000;
+
+struct Encoder<'a> {
+    schema: &'a AvroSchema,
+    /// Whether a string may stand for bytes, and an object may name a branch.
+    is_json: bool,
+    out: &'a mut Vec<u8>,
+    /// Bounds the attempts with the branches of nested unions.
+    budget: Budget,
+    depth: usize,
+}
+
+type Result<T = ()> = std::result::Result<T, DataError>;
+type Member<'a> = (Cow<'a, str>, Value<'a>);
+
+impl AvroSchema {
+    /// Appends the payload for a value. A missing field gets its default, and a union without a
+    /// named branch gets the first that fits.
+    ///
+    /// # Errors
+    /// When the value does not match the schema. `out` may then have a part of it.
+    pub fn encode(&self, value: &Value<'_>, out: &mut Vec<u8>) -> Result {
+        Encoder::new(self, false, out).write_payload(value)
+    }
+
+    pub(crate) fn encode_json(&self, value: &Value<'_>, out: &mut Vec<u8>) -> Result {
+        Encoder::new(self, true, out).write_payload(value)
+    }
+
+    pub(super) fn encode_default(&self, id: NodeId, default: &Json) -> Result<Vec<u8>> {
+        let mut out = Vec::new();
+        Encoder::new(self, true, &mut out).write(id, &Value::of_json(default)).map(|()| out)
+    }
+}
+
+impl<'a> Encoder<'a> {
+    fn new(schema: &'a AvroSchema, is_json: bool, out: &'a mut Vec<u8>) -> Self {
+        Self { schema, is_json, out, budget: Budget::default(), depth: 0 }
+    }
+
+    fn write_payload(mut self, value: &Value<'_>) -> Result {
+        if !self.schema.is_raw() {
+            return self.write(self.schema.root, value);
+        }
+        let bytes = self.binary(self.schema.node(self.schema.root), value)?;
+        self.out.extend_from_slice(&bytes);
+        Ok(())
+    }
+
+    fn write(&mut self, id: NodeId, value: &Value<'_>) -> Result {
+        self.budget.spend(1)?;
+        let node = self.schema.node(id);
+        match (&node.kind, value) {
+            (Kind::Union(branches), _) => self.write_union(branches, value)?,
+            (_, Value::Branch(_, value)) => self.write(id, value)?,
+            (Kind::Primitive("string"), Value::String(text)) => self.put_bytes(text.as_bytes()),
+            (Kind::Primitive("int" | "long"), Value::Int(number)) => self.put((*number).into()),
+            (Kind::Primitive("long"), Value::Long(number)) => self.put(*number),
+            (Kind::Primitive("int"), Value::Long(it)) if i32::try_from(*it).is_ok() => {
+                self.put(*it)
+            }
+            (Kind::Primitive("null"), Value::Null) => {}
+            (Kind::Primitive("boolean"), Value::Boolean(it)) => self.out.push((*it).into()),
+            (Kind::Primitive("double"), _) => {
+                self.out.extend(self.real(node, value)?.to_le_bytes())
+            }
+            (Kind::Primitive("float"), _) => {
+                let number = self.real(node, value)?;
+                if number.is_finite() && (number as f32).is_infinite() {
+                    return Err(mismatch(node, value));
+                }
+                self.out.extend((number as f32).to_le_bytes());
+            }
+            (Kind::Primitive("bytes"), _) => self.put_bytes(&self.binary(node, value)?),
+            (Kind::Fixed(size), _) => self.write_fixed(node, *size as usize, value)?,
+            (Kind::Enum { symbols, .. }, Value::String(symbol)) => {
+                let index = symbols.iter().position(|it| it == symbol);
+                self.put(index.ok_or_else(|| mismatch(node, value))? as i64);
+            }
+            (Kind::Record { fields, .. }, Value::Object(members)) => {
+                self.nested(|it| it.write_record(fields, members))?;
+            }
+            (Kind::Array(id), Value::Array(items)) => {
+                self.nested(|it| it.write_block(items, |it, item| it.write(*id, item)))?;
+            }
+            (Kind::Map(id), Value::Object(members)) => self.nested(|it| {
+                it.write_block(members, |it, (key, value)| {
+                    it.put_bytes(key.as_bytes());
+                    it.write(*id, value)
+                })
+            })?,
+            _ => return Err(mismatch(node, value)),
+        }
+        Ok(())
+    }
+
+    fn write_union(&mut self, branches: &[NodeId], value: &Value<'_>) -> Result {
+        let (schema, start) = (self.schema, self.out.len());
+        let (named, value) = match value {
+            Value::Branch(name, value) => (Some((name, &**value)), &**value),
+            Value::Object(members) if self.is_json && members.len() == 1 => {
+                (Some((&members[0].0, &members[0].1)), value)
+            }
+            _ => (None, value),
+        };
+        let all = || branches.iter().map(|id| (*id, schema.node(*id))).enumerate();
+        let by_name = named.and_then(|(name, value)| {
+            let exact = all().find(|(_, (_, node))| node.name() == *name);
+            let found = exact
+                .or_else(|| all().find(|it| it.1.1.simple_name().eq_ignore_ascii_case(name)))?;
+            Some((found, value))
+        });
+        let with_fit = |is_wanted| {
+            all()
+                .filter(move |(_, (_, it))| is_natural(it, value) == is_wanted)
+                .map(|it| (it, value))
+        };
+        let mut first_error = None;
+        for ((index, (id, node)), value) in
+            by_name.into_iter().chain(with_fit(true)).chain(with_fit(false))
+        {
+            self.put(index as i64);
+            let Err(error) = self.write(id, value) else { return Ok(()) };
+            self.out.truncate(start);
+            self.budget.spend(1)?;
+            if by_name.is_some() || is_natural(node, value) {
+                first_error.get_or_insert(error);
+            }
+        }
+        Err(first_error.unwrap_or_else(|| {
+            let names = Vec::from_iter(all().map(|(_, (_, node))| node.name())).join(", ");
+            DataError::new(format!("{} is none of {names:.200}", value.description()))
+        }))
+    }
+
+    fn write_record(&mut self, fields: &[Field], members: &[Member<'_>]) -> Result {
+        let mut used_count = 0;
+        for (index, field) in fields.iter().enumerate() {
+            let is_named = |it: &&Member<'_>| it.0 == field.name;
+            let member = members.get(index).filter(is_named);
+            let member = member.or_else(|| members.iter().find(is_named));
+            used_count += usize::from(member.is_some());
+            let written = match (member, &field.default) {
+                (Some((_, value)), _) => self.write(field.node, value),
+                (None, Some(default)) => {
+                    let was_json = std::mem::replace(&mut self.is_json, true);
+                    let written = self.write(field.node, &Value::of_json(default));
+                    self.is_json = was_json;
+                    written
+                }
+                (None, None) => Err(DataError::new("the field is missing, and has no default")),
+            };
+            written.map_err(|error| error.in_field(&field.name))?;
+        }
+        let is_unknown = |member: &&Member<'_>| !fields.iter().any(|it| it.name == member.0);
+        match (used_count < members.len()).then(|| members.iter().find(is_unknown)).flatten() {
+            Some((name, _)) => Err(DataError::new("the schema has no such field").in_field(name)),
+            None => Ok(()),
+        }
+    }
+
+    fn write_block<T>(&mut self, items: &[T], write: impl Fn(&mut Self, &T) -> Result) -> Result {
+        if !items.is_empty() {
+            self.put(items.len() as i64);
+            items.iter().try_for_each(|item| write(self, item))?;
+        }
+        self.put(0);
+        Ok(())
+    }
+
+    /// A decimal is extended with its sign.
+    fn write_fixed(&mut self, node: &Node, size: usize, value: &Value<'_>) -> Result {
+        let bytes = self.binary(node, value)?;
+        if bytes.len() > size || (bytes.len() < size && node.decimal_scale().is_none()) {
+            return Err(mismatch(node, value));
+        }
+        self.budget.spend(size - bytes.len())?;
+        let sign = if bytes.first().is_some_and(|it| *it >= 0x80) { 0xff } else { 0 };
+        self.out.extend(std::iter::repeat_n(sign, size - bytes.len()).chain(bytes.iter().copied()));
+        Ok(())
+    }
+
+    fn binary<'v>(&self, node: &Node, value: &'v Value<'_>) -> Result<Cow<'v, [u8]>> {
+        let scale = node.decimal_scale();
+        let decimal = |digits: &str| unscaled(digits, scale?);
+        let bytes = match value {
+            Value::Bytes(bytes) => return Ok(Cow::Borrowed(bytes)),
+            Value::Decimal(bytes, own) if scale.is_none_or(|it| it == *own) => {
+                return Ok(Cow::Borrowed(bytes));
+            }
+            Value::Decimal(bytes, own) => decimal(&decimal_text(bytes, *own)),
+            Value::String(text) if self.is_json => {
+                text.chars().map(|it| it.try_into().ok()).collect()
+            }
+            Value::String(digits) | Value::Number(digits) => decimal(digits),
+            Value::Int(number) => decimal(&number.to_string()),
+            Value::Long(number) => decimal(&number.to_string()),
+            // Serde has `Vec<u8>` as a sequence.
+            Value::Array(items) if !self.is_json => {
+                let byte = |item: &Value<'_>| match item {
+                    Value::Int(number) => u8::try_from(*number).ok(),
+                    _ => None,
+                };
+                items.iter().map(byte).collect()
+            }
+            _ => None,
+        };
+        bytes.map(Cow::Owned).ok_or_else(|| mismatch(node, value))
+    }
+
+    fn real(&self, node: &Node, value: &Value<'_>) -> Result<f64> {
+        let number = match value {
+            Value::Double(number) => Some(*number),
+            Value::Float(number) => Some((*number).into()),
+            Value::Int(number) => Some((*number).into()),
+            Value::Long(number) => Some(*number as f64),
+            Value::Number(digits) => digits.parse().ok(),
+            Value::String(text) if self.is_json && text.ends_with(['N', 'y']) => text.parse().ok(),
+            _ => None,
+        };
+        number.ok_or_else(|| mismatch(node, value))
+    }
+
+    fn nested(&mut self, write: impl FnOnce(&mut Self) -> Result) -> Result {
+        if self.depth == DEPTH_MAX {
+            return Err(DataError::new(format!("it is nested more than {DEPTH_MAX} levels deep")));
+        }
+        self.depth += 1;
+        let written = write(self);
+        self.depth -= 1;
+        written
+    }
+
+    fn put(&mut self, number: i64) {
+        varint::put(number, self.out);
+    }
+
+    fn put_bytes(&mut self, bytes: &[u8]) {
+        self.put(bytes.len() as i64);
+        self.out.extend_from_slice(bytes);
+    }
+}
+
+/// Whether a branch has the kind of the value, and is tried before those that need a conversion.
+fn is_natural(node: &Node, value: &Value<'_>) -> bool {
+    matches!(
+        (&node.kind, value),
+        (Kind::Primitive("null"), Value::Null)
+            | (Kind::Primitive("boolean"), Value::Boolean(_))
+            | (Kind::Primitive("int" | "long"), Value::Int(_) | Value::Long(_))
+            | (Kind::Primitive("float"), Value::Float(_))
+            | (Kind::Primitive("double"), Value::Double(_) | Value::Number(_))
+            | (Kind::Primitive("string") | Kind::Enum { .. }, Value::String(_))
+            | (Kind::Primitive("bytes") | Kind::Fixed(_), Value::Bytes(_) | Value::Decimal(..))
+            | (Kind::Array(_), Value::Array(_))
+            | (Kind::Record { .. } | Kind::Map(_), Value::Object(_))
+    )
+}
+
+/// None if the number cannot have this scale without rounding.
+fn unscaled(digits: &str, scale: i32) -> Option<Vec<u8>> {
+    let number: BigDecimal = digits.parse().ok()?;
+    (number.fractional_digit_count().abs_diff(scale.into()) <= SCALE_CHANGE_MAX).then_some(())?;
+    let scaled = number.with_scale(scale.into());
+    (scaled == number).then(|| scaled.as_bigint_and_scale().0.to_signed_bytes_be())
+}
+
+fn mismatch(node: &Node, value: &Value<'_>) -> DataError {
+    let name =
+        node.decimal_scale().map_or_else(|| node.name(), |it| format!("decimal of scale {it}"));
+    DataError::new(format!("{} is not a valid {name}", value.description()))
+}

@@ -1,0 +1,118 @@
+//! The data of a schema of any format: its validation, and its conversion to and from JSON.
+
+use prost_reflect::{FileDescriptor, MessageDescriptor};
+
+use crate::avro::{AvroSchema, Branches, Value};
+use crate::protobuf::data as protobuf;
+use crate::{DataError, Json, Model, Notation, Payload, Schema};
+
+impl Schema {
+    /// The types of an Avro schema.
+    ///
+    /// # Errors
+    /// When it has another format.
+    pub fn avro(&self) -> Result<&AvroSchema, DataError> {
+        if let Model::Avro(schema) = &self.model { Ok(schema) } else { Err(self.is_not("Avro")) }
+    }
+
+    /// The descriptor of a Protobuf schema.
+    ///
+    /// # Errors
+    /// When it has another format.
+    pub fn protobuf(&self) -> Result<&FileDescriptor, DataError> {
+        let Model::Protobuf(schema) = &self.model else { return Err(self.is_not("Protobuf")) };
+        Ok(schema.file())
+    }
+
+    /// A JSON schema and its dependencies, each with the name of its reference. The schema itself
+    /// is the last, with an empty name.
+    ///
+    /// # Errors
+    /// When it has another format.
+    pub fn json_documents(&self) -> Result<&[(String, Json)], DataError> {
+        let Model::Json(schema) = &self.model else { return Err(self.is_not("JSON Schema")) };
+        Ok(&schema.sources)
+    }
+
+    /// The Protobuf message with these [indexes](Payload::message).
+    ///
+    /// # Errors
+    /// When there is none.
+    pub fn message(&self, indexes: &[usize]) -> Result<MessageDescriptor, DataError> {
+        protobuf::message(self.protobuf()?, indexes)
+    }
+
+    /// The full name of an Avro type or a Protobuf message, or the title of a JSON schema.
+    pub fn record_name(&self, message: &[usize]) -> Option<String> {
+        match &self.model {
+            Model::Avro(schema) => schema.node(schema.root()).full_name(),
+            Model::Json(schema) => Some(schema.source().get("title")?.as_str()?.to_owned()),
+            Model::Protobuf(_) => Some(self.message(message).ok()?.full_name().to_owned()),
+        }
+    }
+
+    /// Checks that a payload is valid data of this schema.
+    ///
+    /// # Errors
+    /// When it is not.
+    pub fn validate(&self, payload: &Payload<'_>) -> Result<(), DataError> {
+        match &self.model {
+            Model::Avro(schema) => {
+                schema.decode(payload.bytes, schema, Branches::Ambiguous).map(drop)
+            }
+            Model::Json(schema) => schema.validate(payload.bytes),
+            Model::Protobuf(schema) => {
+                protobuf::check_required(&protobuf::decode(schema.file(), payload)?)
+            }
+        }
+    }
+
+    /// A payload as JSON on one line. The payload of a JSON schema is not validated.
+    ///
+    /// # Errors
+    /// When it cannot be decoded.
+    pub fn to_json(&self, payload: &Payload<'_>, notation: Notation) -> Result<String, DataError> {
+        match &self.model {
+            Model::Avro(schema) => {
+                let is_standard = notation == Notation::Standard;
+                let branches = if is_standard { Branches::All } else { Branches::Ambiguous };
+                Ok(schema.decode(payload.bytes, schema, branches)?.to_json(notation).to_string())
+            }
+            Model::Json(_) => {
+                Ok(parse(str::from_utf8(payload.bytes).map_err(DataError::new)?)?.to_string())
+            }
+            Model::Protobuf(schema) => protobuf::to_json(schema.file(), payload, notation),
+        }
+    }
+
+    /// Appends the payload for JSON in either notation.
+    ///
+    /// # Errors
+    /// When the text is not valid data of this schema.
+    pub fn encode_json(
+        &self,
+        message: &[usize],
+        text: &str,
+        out: &mut Vec<u8>,
+    ) -> Result<(), DataError> {
+        match &self.model {
+            Model::Avro(schema) => schema.encode_json(&Value::of_json(&parse(text)?), out),
+            Model::Json(schema) => {
+                let compact = parse(text)?.to_string();
+                schema.validate(compact.as_bytes()).map(|()| out.extend(compact.bytes()))
+            }
+            Model::Protobuf(schema) => protobuf::encode_json(schema.file(), message, text, out),
+        }
+    }
+
+    fn is_not(&self, expected: &str) -> DataError {
+        DataError::new(format!(
+            "its schema is of the type {}, not {expected}",
+            self.format().name()
+        ))
+    }
+}
+
+fn parse(text: &str) -> Result<Json, DataError> {
+    text.parse().map_err(|error| DataError::new(format!("it is not JSON: {error}")))
+}

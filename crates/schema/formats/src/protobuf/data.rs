@@ -1,0 +1,104 @@
+//! Protobuf messages by their indexes, and their JSON mapping.
+
+use std::io;
+
+use prost_reflect::prost::Message;
+use prost_reflect::{
+    DynamicMessage, FileDescriptor, MessageDescriptor, ReflectMessage, SerializeOptions, Value,
+};
+
+use crate::{DataError, Notation, Payload};
+
+/// Two bytes can stand for a message with any number of default values.
+const TEXT_BYTES_MAX: usize = 64 << 20;
+
+/// A text of bounded size.
+struct Text(Vec<u8>);
+
+/// The [indexes](Payload::message) of a Protobuf message in its file.
+pub fn message_indexes(message: &MessageDescriptor) -> Vec<usize> {
+    let is_it = |other: MessageDescriptor| other == *message;
+    let (mut indexes, index) = match message.parent_message() {
+        Some(parent) => (message_indexes(&parent), declared_in(&parent).position(is_it)),
+        None => (Vec::new(), message.parent_file().messages().position(is_it)),
+    };
+    indexes.extend(index);
+    indexes
+}
+
+pub(crate) fn message(
+    file: &FileDescriptor,
+    indexes: &[usize],
+) -> Result<MessageDescriptor, DataError> {
+    let (first, nested) = indexes.split_first().unwrap_or((&0, &[]));
+    let outermost = file.messages().nth(*first);
+    let found = nested.iter().fold(outermost, |parent, it| declared_in(&parent?).nth(*it));
+    found.ok_or_else(|| DataError::new(format!("its schema has no message at {indexes:?}")))
+}
+
+/// As in Confluent's Java client, the entries of maps have no index.
+fn declared_in(parent: &MessageDescriptor) -> impl Iterator<Item = MessageDescriptor> + '_ {
+    parent.child_messages().filter(|child| !child.is_map_entry())
+}
+
+pub(crate) fn decode(
+    file: &FileDescriptor,
+    payload: &Payload<'_>,
+) -> Result<DynamicMessage, DataError> {
+    DynamicMessage::decode(message(file, &payload.message)?, payload.bytes).map_err(DataError::new)
+}
+
+/// Decoding does not check the `required` fields of `proto2`.
+pub(crate) fn check_required(message: &DynamicMessage) -> Result<(), DataError> {
+    let descriptor = message.descriptor();
+    if let Some(field) = descriptor.fields().find(|it| it.is_required() && !message.has_field(it)) {
+        return Err(DataError::new("the required field is missing").in_field(field.name()));
+    }
+    message.fields().try_for_each(|(field, value)| {
+        let mut values = (value.as_list().into_iter().flatten())
+            .chain(value.as_map().into_iter().flat_map(|it| it.values()))
+            .chain([value])
+            .filter_map(Value::as_message);
+        values.try_for_each(check_required).map_err(|error| error.in_field(field.name()))
+    })
+}
+
+pub(crate) fn to_json(
+    file: &FileDescriptor,
+    payload: &Payload<'_>,
+    notation: Notation,
+) -> Result<String, DataError> {
+    let options = SerializeOptions::new()
+        .skip_default_fields(false)
+        .use_proto_field_name(notation == Notation::Plain);
+    let mut serializer = serde_json::Serializer::new(Text(Vec::new()));
+    let message = decode(file, payload)?;
+    message.serialize_with_options(&mut serializer, &options).map_err(DataError::new)?;
+    String::from_utf8(serializer.into_inner().0).map_err(DataError::new)
+}
+
+pub(crate) fn encode_json(
+    file: &FileDescriptor,
+    indexes: &[usize],
+    text: &str,
+    out: &mut Vec<u8>,
+) -> Result<(), DataError> {
+    let mut deserializer = serde_json::Deserializer::from_str(text);
+    let read = DynamicMessage::deserialize(message(file, indexes)?, &mut deserializer);
+    let message = read.and_then(|it| deserializer.end().map(|()| it)).map_err(DataError::new)?;
+    check_required(&message)?;
+    message.encode(out).map_err(DataError::new)
+}
+
+impl io::Write for Text {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        if self.0.len() + bytes.len() > TEXT_BYTES_MAX {
+            return Err(io::Error::other("its JSON is larger than 64 MiB"));
+        }
+        self.0.write(bytes)
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

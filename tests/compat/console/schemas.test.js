@@ -1,0 +1,65 @@
+// Records with schemas, and the pages of the schema registry.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { once } from "node:events";
+import { test } from "node:test";
+import { BAD_TEXTS, checkAccessibility, open, rows, see, visit } from "./browser.js";
+import { createTopic, eventually, fixture, produce, startConsole } from "./cluster.js";
+import { click, fill } from "./forms.js";
+
+const record = (...fields) => JSON.stringify({ type: "record", name: "Person", fields });
+const AGE = { name: "age", type: "int" };
+const CITY = { name: "city", type: ["null", "string"], default: null, doc: BAD_TEXTS[0] };
+
+test("records are decoded, filtered and produced, and versions are compared", async (t) => {
+  const words = ["schema-registry", "start", "--port", "0", "--bootstrap-server", fixture.bootstrap];
+  const registry = spawn(fixture.klamm, words, { cwd: fixture.scratch });
+  t.after(() => registry.kill("SIGKILL"));
+  let log = "";
+  registry.stdout.on("data", (chunk) => (log += chunk));
+  const url = await eventually(() => /Server started.*(http:\S+)/.exec(log)[1]);
+  const write = (schema, ...lines) => {
+    const reader = ["--line-reader", "io.confluent.kafka.formatter.AvroMessageReader"];
+    const properties = [`schema.registry.url=${url}`, `value.schema=${schema}`];
+    return produce("people", lines, ...reader, ...properties.flatMap((it) => ["--property", it]));
+  };
+  await createTopic("people", 1);
+  await write(record(AGE), '{"age":30}');
+  await write(record(AGE, CITY), '{"age":41,"city":"Graz"}');
+  await produce("people", ["\0plain text"]);
+
+  const page = await open(t, await startConsole("--schema-registry", url));
+  const values = async (params) => {
+    await visit(page, "/topic/records", { topic: "people", ...params });
+    await page.locator(":not([aria-busy]) > .records").waitFor();
+    return (await rows(page, "Records")).map((row) => row.Value);
+  };
+  const [text, ...decoded] = await values();
+  assert.deepEqual(decoded, ['schema 2 {"age":41,"city":"Graz"}', 'schema 1 {"age":30}']);
+  assert.match(text, /plain text|70 ?6c ?61/);
+
+  await click(page, "Produce");
+  await fill(page, { Value: '{"age":"old"}' });
+  await page.getByLabel("schema of the topic's values").check();
+  await checkAccessibility(page);
+  await click(page.getByRole("dialog"), "Produce");
+  await see(page, "at /age");
+  await fill(page, { Value: '{"age":52}' });
+  await click(page.getByRole("dialog"), "Produce");
+  await see(page, "at offset 3");
+  const where = JSON.stringify([{ part: "value", name: "age", operator: "gt", operand: "50" }]);
+  assert.deepEqual(await values({ where }), ['schema 2 {"age":52,"city":null}']);
+
+  await visit(page, "/schemas");
+  await page.getByRole("link", { name: "people-value" }).click();
+  await see(page, "with the changes from version 1");
+  assert.match((await page.locator(".diff ins").allTextContents()).join(""), /"city"/);
+  await checkAccessibility(page);
+
+  registry.kill("SIGKILL");
+  await once(registry, "close");
+  assert.equal((await values()).length, 4);
+  await visit(page, "/schemas");
+  await see(page, "schema registry is unavailable");
+});
