@@ -5,6 +5,8 @@ use std::process::Stdio;
 use serde_json::json;
 
 use crate::cluster::Cluster;
+use crate::node::process::eventually;
+use crate::program::Ran;
 
 /// A node with ten records in topic `t`, which group `g` reads from the start.
 fn start(name: &str) -> Cluster {
@@ -151,4 +153,109 @@ fn a_refused_dead_letter_does_not_take_the_others_with_it() {
     assert_eq!(cluster.run("console-share-consumer", reject).code, Some(0));
     let letters = "--topic dlq.t --from-beginning --max-messages 2";
     assert_eq!(cluster.run("console-consumer", letters).out, "0\n1\n");
+}
+
+/// Gives the group `g` the topic `dlq.t`, with copies.
+fn start_with_copies(name: &str) -> Cluster {
+    let cluster = start_with_dead_letters(name);
+    let create = "--create --topic dlq.t --config errors.deadletterqueue.group.enable=true";
+    cluster.run("topics", create).succeeded();
+    let settings = "errors.deadletterqueue.topic.name=dlq.t,\
+                    errors.deadletterqueue.copy.record.enable=true";
+    cluster.run("configs", &format!("--alter --group g --add-config {settings}")).succeeded();
+    cluster
+}
+
+/// Rejects records, and waits for their letters.
+fn reject(cluster: &Cluster, count: usize) {
+    let reject = format!("--topic t --group g --max-messages {count} --reject");
+    assert_eq!(cluster.run("console-share-consumer", &reject).code, Some(0));
+    let letters = format!("--topic dlq.t --from-beginning --max-messages {count}");
+    assert_eq!(cluster.run("console-consumer", &letters).code, Some(0));
+}
+
+fn reject_all_and_delete_six_letters(cluster: &Cluster) {
+    reject(cluster, 10);
+    let offsets = r#"{"version":1,"partitions":[{"topic":"dlq.t","partition":0,"offset":6}]}"#;
+    cluster.directory.write("offsets.json", offsets);
+    cluster.run("delete-records", "--offset-json-file offsets.json").succeeded();
+}
+
+fn resend(cluster: &Cluster) -> Ran {
+    cluster.run("share-groups", "--resend-dead-letters --group g --execute --output json")
+}
+
+#[test]
+fn a_record_that_its_topic_refuses_is_the_only_one_that_is_not_resent() {
+    let cluster = start_with_copies("share-resend-refused");
+    cluster.run("verifiable-producer", "--topic t --max-messages 5 --repeating-keys 5").succeeded();
+    reject(&cluster, 15);
+    cluster.run("configs", "--alter --topic t --add-config cleanup.policy=compact").succeeded();
+    let resent = resend(&cluster);
+    assert!(resent.out.contains(r#""recordCount":5,"missingCount":10"#), "{resent:?}");
+}
+
+#[test]
+fn a_copy_with_only_headers_is_resent_and_an_empty_record_is_not_mistaken_for_another() {
+    let cluster = start_with_copies("share-resend-headers");
+    cluster.directory.write("lines", "job:A\tnull\nnull\tnull\n");
+    let produce = "--topic t --reader-property parse.headers=true \
+                   --reader-property null.marker=null";
+    let mut command =
+        cluster.directory.command(&format!("console-producer {}", cluster.with_address(produce)));
+    let lines = std::fs::File::open(cluster.directory.path("lines")).unwrap();
+    assert!(command.stdin(lines).status().unwrap().success());
+    reject(&cluster, 12);
+    cluster.run("topics", "--delete --topic t").succeeded();
+    cluster.fill("t", 1, 20);
+    let resent = resend(&cluster);
+    assert!(resent.out.contains(r#""recordCount":11,"missingCount":1"#), "{resent:?}");
+    let last = "--topic t --partition 0 --offset 30 --max-messages 1 \
+                --formatter-property print.headers=true";
+    assert_eq!(cluster.run("console-consumer", last).out, "job:A\tnull\n");
+}
+
+#[test]
+fn letters_that_were_deleted_before_the_first_resend_are_reported_and_its_progress_is_kept() {
+    let cluster = start_with_copies("share-resend-progress");
+    reject_all_and_delete_six_letters(&cluster);
+    let resent = resend(&cluster);
+    assert_eq!(resent.code, Some(1));
+    assert!(resent.errors.contains("dlq.t-0 has lost the offsets 0 to 5"), "{resent:?}");
+    let read = "--topic __consumer_offsets --from-beginning --timeout-ms 2000 \
+                --formatter org.apache.kafka.tools.consumer.OffsetsMessageFormatter";
+    let commits = cluster.run("console-consumer", read).out;
+    let last = commits.lines().rfind(|it| it.contains("g.resend")).unwrap();
+    assert!(last.contains(r#""offset":10"#) && last.contains("expireTimestamp"), "{last}");
+}
+
+#[test]
+fn a_stalled_resend_does_not_take_back_the_progress_of_its_successor() {
+    let cluster = start_with_copies("share-resend-stalled");
+    reject_all_and_delete_six_letters(&cluster);
+    // Without a registry, the broker has the producer retry.
+    let alter = |change| cluster.run("configs", &format!("--alter --topic t {change}")).succeeded();
+    alter("--add-config confluent.value.schema.validation=true");
+    let progress =
+        |arguments| cluster.run("consumer-groups", &format!("--group g.resend {arguments}"));
+    let resend = cluster.with_address("--resend-dead-letters --group g --execute");
+    let mut command = cluster.directory.command(&format!("share-groups {resend}"));
+    let stalled = command.stdout(Stdio::null()).stderr(Stdio::piped()).spawn().unwrap();
+    eventually(|| progress("--describe").out.contains("dlq.t").then_some(()));
+    progress("--reset-offsets --all-topics --to-latest --execute").succeeded();
+    alter("--delete-config confluent.value.schema.validation");
+    let stalled = Ran::from(stalled.wait_with_output().unwrap());
+    assert!(stalled.errors.contains("another run has taken over"), "{stalled:?}");
+}
+
+#[test]
+fn a_consumer_locks_no_more_than_its_count_of_a_large_batch() {
+    let cluster = start("share-max-messages");
+    let fill = "--topic t --num-records 2000 --record-size 1 --throughput -1 \
+                --command-property linger.ms=5000 batch.size=1000000";
+    assert_eq!(cluster.run("producer-perf-test", fill).code, Some(0));
+    cluster.run("console-share-consumer", "--topic t --group g --max-messages 600");
+    let rest = "--topic t --group g --max-messages 1410 --formatter-property print.delivery=true";
+    let rest = cluster.run("console-share-consumer", rest).out;
+    assert!(rest.lines().next_back().unwrap().starts_with("Delivery:1"));
 }

@@ -214,6 +214,18 @@ impl Admin {
         group_id: &str,
         offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
     ) -> Outcomes<TopicPartition> {
+        self.alter_offsets_with_retention(group_id, offsets, None).await
+    }
+
+    /// As [`Self::alter_consumer_group_offsets`]. A `retention` replaces the broker's
+    /// `offsets.retention.minutes`; such offsets are stored without leader epochs.
+    #[must_use = "each item may have failed"]
+    pub async fn alter_offsets_with_retention(
+        &self,
+        group_id: &str,
+        offsets: &BTreeMap<TopicPartition, OffsetAndMetadata>,
+        retention: Option<std::time::Duration>,
+    ) -> Outcomes<TopicPartition> {
         let send = |attempt: Attempt, partitions: Vec<TopicPartition>| async move {
             let topics = by_topic(
                 &partitions,
@@ -227,11 +239,13 @@ impl Admin {
             let request = OffsetCommitRequest {
                 group_id: group_id.to_owned(),
                 generation_id_or_member_epoch: -1,
+                retention_time_ms: retention
+                    .map_or(-1, |it| it.as_millis().try_into().unwrap_or(i64::MAX)),
                 topics,
                 ..Default::default()
             };
-            // Version 10 identifies topics by id.
-            let response = attempt.send(&request, 9).await?;
+            // Version 5 has no retention, and version 10 identifies topics by id.
+            let response = attempt.send(&request, if retention.is_some() { 4 } else { 9 }).await?;
             let mut outcomes = Outcomes::new();
             for topic in response.decode()?.topics {
                 for result in topic.partitions {

@@ -6,6 +6,7 @@
 //! - An offset is committed after the records before it are acknowledged: an interrupted run may
 //!   resend a record twice, but skips none.
 //! - A run ends at the end offsets of its start, so a record that fails again does not circulate.
+//! - A run that was paused, and has lost its lock to another run, stops before its next batch.
 
 use std::collections::BTreeMap;
 use std::process::ExitCode;
@@ -31,6 +32,8 @@ use crate::cluster;
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
 /// Above the default `max.request.size`, since the topic has taken the record before.
 const REQUEST_BYTES_MAX: &str = "33554432";
+/// A hundred years. If the progress expired, the next run would resend every letter again.
+const PROGRESS_RETENTION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 /// The errors for which a record is skipped, since no later run could send it either.
 const REFUSALS: [ErrorCode; 3] =
     [ErrorCode::INVALID_RECORD, ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::RECORD_LIST_TOO_LARGE];
@@ -48,7 +51,11 @@ struct Counts {
 
 struct Resend<'a> {
     cluster: &'a Cluster,
+    admin: &'a Admin,
     group: &'a str,
+    progress_group: String,
+    /// The committed offset of the current partition, as this run knows it.
+    progress: i64,
     timeout: Duration,
     letters: Consumer,
     /// Reads the records of letters that have no copy.
@@ -70,15 +77,20 @@ pub(super) async fn run(
 ) -> Result<ExitCode> {
     let topic = dead_letter_topic(admin, group).await?;
     let consumer = || Consumer::builder(cluster).enable_auto_commit(false).api_timeout(timeout);
-    let letters = consumer().group_id(format!("{group}.resend"));
+    let progress_group = format!("{group}.resend");
+    let letters = consumer().group_id(&progress_group);
     let producer = Producer::builder(cluster).property("max.request.size", REQUEST_BYTES_MAX);
     // A record may fit its topic only if it is compressed.
     let producer = producer.property("compression.type", "gzip").max_block(timeout).build()?;
+    producer.isolate_invalid_records();
     let found = find_topic(cluster, &topic).await?;
     let count =
         found.with_context(|| format!("topic {topic} does not exist"))?.partitions.len() as i32;
     let mut resend = Resend {
         cluster,
+        admin,
+        progress_group,
+        progress: 0,
         topics: BTreeMap::new(),
         has_gap: false,
         group,
@@ -134,10 +146,11 @@ impl Resend<'_> {
         let assigned = self.letters.assignment();
         let start = self.letters.beginning_offsets(&assigned).await?[&partition];
         let end = self.letters.end_offsets(&assigned).await?[&partition];
-        let committed = self.letters.committed(&assigned).await?.remove(&partition);
-        if let Some(next) = committed.map(|it| it.offset).filter(|next| *next < start) {
+        self.progress = self.committed(&partition).await?;
+        if self.progress < start {
             self.has_gap = true;
-            cluster::warn(format_args!("{partition} has lost the offsets {next} to {}", start - 1));
+            let (first, last) = (self.progress, start - 1);
+            cluster::warn(format_args!("{partition} has lost the offsets {first} to {last}"));
             self.commit(&partition, start.into()).await?;
         }
         loop {
@@ -145,6 +158,7 @@ impl Resend<'_> {
             let Some(next_offset) = letters.last().map(ConsumerRecord::next_offset) else {
                 return Ok(());
             };
+            self.check_progress(&partition).await?;
             let mut deliveries = Vec::new();
             for letter in letters {
                 let Some(origin) = origin(&letter, self.group) else { continue };
@@ -169,11 +183,28 @@ impl Resend<'_> {
         }
     }
 
-    async fn commit(&mut self, partition: &TopicPartition, next: OffsetAndMetadata) -> Result<()> {
-        if self.producer.is_some() {
-            self.letters.commit(&[(partition.clone(), next)].into()).await?;
+    async fn committed(&mut self, partition: &TopicPartition) -> Result<i64> {
+        let committed = self.letters.committed(&self.letters.assignment()).await?;
+        Ok(committed.get(partition).map_or(0, |it| it.offset))
+    }
+
+    async fn check_progress(&mut self, partition: &TopicPartition) -> Result<()> {
+        if self.producer.is_some() && self.committed(partition).await? != self.progress {
+            bail!("another run has taken over the letters of {partition}");
         }
         Ok(())
+    }
+
+    async fn commit(&mut self, partition: &TopicPartition, next: OffsetAndMetadata) -> Result<()> {
+        if self.producer.is_none() {
+            return Ok(());
+        }
+        self.check_progress(partition).await?;
+        self.progress = next.offset;
+        let (group, offsets) = (&self.progress_group, [(partition.clone(), next)].into());
+        let retention = Some(PROGRESS_RETENTION);
+        let outcomes = self.admin.alter_offsets_with_retention(group, &offsets, retention).await;
+        outcomes.into_values().collect::<client::Result<()>>().context("commit the progress")
     }
 
     fn count(&mut self, (source, offset): Origin, failure: Option<&str>) {
@@ -198,19 +229,22 @@ impl Resend<'_> {
         let Some(topic) = topic.filter(|it| it.partition(source.partition).is_some()) else {
             return Ok(None);
         };
-        let original = if letter.key.is_some() || letter.value.is_some() {
-            // Earlier headers with these keys are the record's own.
-            for key in [TOPIC, PARTITION, OFFSET, GROUP, DELIVERY_COUNT, MESSAGE] {
-                if let Some(index) = letter.headers.iter().rposition(|it| it.key == key) {
-                    letter.headers.remove(index);
-                }
+        let topic_id =
+            letter.headers.pop_if(|it| it.key == SOURCE_TOPIC_ID).and_then(|it| it.value);
+        // Earlier headers with these keys are the record's own.
+        for key in [TOPIC, PARTITION, OFFSET, GROUP, DELIVERY_COUNT, MESSAGE] {
+            if let Some(index) = letter.headers.iter().rposition(|it| it.key == key) {
+                letter.headers.remove(index);
             }
-            Some(letter)
-        } else if header(&letter, SOURCE_TOPIC_ID).is_some_and(|id| id != topic.id.to_string()) {
-            None
-        } else {
-            self.read_original(source, *offset).await?
-        };
+        }
+        let original =
+            if letter.key.is_some() || letter.value.is_some() || !letter.headers.is_empty() {
+                Some(letter)
+            } else if topic_id.is_some_and(|id| id != topic.id.to_string()) {
+                None
+            } else {
+                self.read_original(source, *offset).await?
+            };
         let (topic, partition) = (source.topic.as_str().into(), Some(source.partition));
         Ok(original.map(|ConsumerRecord { key, value, headers, .. }| Record {
             topic,
