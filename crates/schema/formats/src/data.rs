@@ -57,9 +57,7 @@ impl Schema {
     /// When it is not.
     pub fn validate(&self, payload: &Payload<'_>) -> Result<(), DataError> {
         match &self.model {
-            Model::Avro(schema) => {
-                schema.decode(payload.bytes, schema, Branches::Ambiguous).map(drop)
-            }
+            Model::Avro(schema) => schema.validate(payload.bytes),
             Model::Json(schema) => schema.validate(payload.bytes),
             Model::Protobuf(schema) => {
                 protobuf::check_required(&protobuf::decode(schema.file(), payload)?)

@@ -33,6 +33,7 @@ struct Decoder<'a> {
     rest: &'a [u8],
     values_left: usize,
     depth: usize,
+    keeps_items: bool,
 }
 
 type Result<T> = std::result::Result<T, DataError>;
@@ -52,6 +53,13 @@ impl AvroSchema {
             return Ok(binary(self.node(self.root), bytes));
         }
         Decoder::new(self, reader, branches, bytes).read_all(self.root, reader.root)
+    }
+
+    /// As [`Self::decode`], without the memory for the items of arrays and maps.
+    pub(crate) fn validate(&self, bytes: &[u8]) -> Result<()> {
+        let decoder = Decoder::new(self, self, Branches::Ambiguous, bytes);
+        let decoder = Decoder { keeps_items: false, ..decoder };
+        if self.is_raw() { Ok(()) } else { decoder.read_all(self.root, self.root).map(drop) }
     }
 
     /// The value of a default that has the type `id`.
@@ -74,7 +82,7 @@ impl<'a> Decoder<'a> {
         bytes: &'a [u8],
     ) -> Self {
         let values_left = FREE_VALUE_COUNT + VALUES_PER_BYTE * bytes.len();
-        Self { writer, reader, branches, rest: bytes, values_left, depth: 0 }
+        Self { writer, reader, branches, rest: bytes, values_left, depth: 0, keeps_items: true }
     }
 
     fn read_all(mut self, writer: NodeId, reader: NodeId) -> Result<Value<'a>> {
@@ -232,7 +240,7 @@ impl<'a> Decoder<'a> {
                 return Err(too_many());
             }
             for _ in 0..count.unsigned_abs() {
-                items.push(item(self)?);
+                items.extend(Some(item(self)?).filter(|_| self.keeps_items));
             }
         }
     }

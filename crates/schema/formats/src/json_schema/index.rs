@@ -14,9 +14,9 @@ use crate::limits::{Budget, LimitExceeded};
 use crate::{Result, SchemaError};
 
 /// The keywords whose subschemas apply to the same value.
-const IN_PLACE: [&str; 9] =
+pub(super) const IN_PLACE: [&str; 9] =
     ["allOf", "anyOf", "oneOf", "not", "if", "then", "else", "dependencies", "dependentSchemas"];
-const OF_CONTENT: [&str; 12] = [
+pub(super) const OF_CONTENT: [&str; 12] = [
     "properties",
     "patternProperties",
     "additionalProperties",
@@ -31,10 +31,10 @@ const OF_CONTENT: [&str; 12] = [
     "$defs",
 ];
 /// The keywords whose value is an object of subschemas.
-const BY_NAME: [&str; 6] =
+pub(super) const BY_NAME: [&str; 6] =
     ["properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas"];
 /// A dynamic reference is resolved like any other.
-const REFERENCES: [&str; 3] = ["$ref", "$recursiveRef", "$dynamicRef"];
+pub(super) const REFERENCES: [&str; 3] = ["$ref", "$recursiveRef", "$dynamicRef"];
 /// Each subschema with an id has a copy of its base.
 const URI_SIZE_MAX: usize = 2048;
 

@@ -11,6 +11,7 @@ mod inclusion;
 mod index;
 mod objects;
 mod scalars;
+mod steps;
 mod validation;
 mod writer;
 

@@ -3,7 +3,7 @@
 use jsonschema::{Draft, Retrieve, Uri, Validator};
 use serde_json::Value;
 
-use super::{JsonSchema, draft_of};
+use super::{JsonSchema, draft_of, steps};
 use crate::DataError;
 
 /// The only documents that a `$ref` can reach, with the names of their references.
@@ -15,21 +15,30 @@ impl JsonSchema {
         let value: Value = serde_json::from_slice(bytes)
             .map_err(|error| DataError::new(format!("it is not JSON: {error}")))?;
         let validator = self.validator.get_or_init(|| self.compile());
-        validator.as_ref().map_err(Clone::clone)?.validate(&value).map_err(|error| {
-            let (path, reason) = (error.instance_path(), error.masked_with("the value"));
-            DataError::new(format!("at #{path}: {:.500}", reason.to_string()))
-        })
+        let validator = validator.as_ref().map_err(Clone::clone)?;
+        let verdict = steps::limited(bytes.len(), || validator.validate(&value));
+        verdict.ok_or_else(|| DataError::new("its validation takes too many steps"))?.map_err(
+            |error| {
+                let (path, reason) = (error.instance_path(), error.masked_with("the value"));
+                DataError::new(format!("at #{path}: {:.500}", reason.to_string()))
+            },
+        )
     }
 
     fn compile(&self) -> Result<Validator, DataError> {
+        let draft = draft_of(&self.root).unwrap_or(Draft::Draft7);
         let build = |root: &Value, dependencies| {
             jsonschema::options()
-                .with_draft(draft_of(root).unwrap_or(Draft::Draft7))
+                .with_draft(draft)
                 .should_validate_formats(false)
+                .with_keyword(steps::KEYWORD, |_, _, _| Ok(Box::new(steps::Step)))
                 .with_retriever(Dependencies(dependencies))
                 .build(root)
         };
         let (mut root, mut dependencies) = (self.root.clone(), self.dependencies.clone());
+        for document in dependencies.iter_mut().map(|it| &mut it.1).chain([&mut root]) {
+            steps::guard(document, draft_of(document).unwrap_or(draft));
+        }
         let built = build(&root, dependencies.clone()).or_else(|_| {
             dependencies.iter_mut().map(|it| &mut it.1).chain([&mut root]).for_each(escape_hyphens);
             build(&root, dependencies)

@@ -120,6 +120,20 @@ fn announced_sizes_and_deep_nesting_are_refused() {
 }
 
 #[test]
+fn a_validation_that_grows_exponentially_is_stopped() {
+    let list = r##"{"type":"array","items":{"$ref":"#"}}"##;
+    let nested = |core| ["[".repeat(15), "]".repeat(15)].join(core);
+    for draft in ["draft-04/schema#", "draft-07/schema#"] {
+        let text =
+            format!(r#"{{"$schema":"http://json-schema.org/{draft}","anyOf":[{list},{list}]}}"#);
+        let schema = parse(Format::Json, &text);
+        schema.validate(&payload(nested("").as_bytes())).unwrap();
+        let error = schema.validate(&payload(nested("1").as_bytes())).unwrap_err();
+        assert!(error.to_string().contains("too many steps"), "{error}");
+    }
+}
+
+#[test]
 fn a_damaged_payload_is_refused_or_can_be_printed() {
     for (schema, json) in examples() {
         let bytes = encoded(&schema, json);
