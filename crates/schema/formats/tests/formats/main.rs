@@ -9,6 +9,7 @@ mod json_schema;
 mod json_soundness;
 mod mutations;
 mod protobuf;
+mod protobuf_soundness;
 
 use schema_formats::{Format, Schema};
 
