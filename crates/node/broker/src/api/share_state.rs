@@ -2,8 +2,9 @@
 //!
 //! - ClusterAction on the cluster.
 //! - As in Kafka, a request without a group, or with a topic without partitions, has no results.
-//! - Every entry of a partition is executed, in order: a Kafka leader sends one for each pending
-//!   write. The partition has one result, which is an error if any entry has failed.
+//! - A Kafka leader sends an entry for each pending write of a partition, so all are executed, in
+//!   order. Of other entries, the last counts. The partition has one result, which is an error if
+//!   any entry has failed.
 
 use std::collections::BTreeMap;
 
@@ -33,17 +34,18 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
 ) -> Handled {
     let is_allowed = broker.authorise(&call.context, Operation::ClusterAction, Resource::Cluster);
     let is_void = group.is_empty() || topics.iter().any(|(_, partitions)| partitions.is_empty());
-    let mut requests = Vec::new();
+    let mut requests: BTreeMap<_, Vec<_>> = BTreeMap::new();
     for (topic_id, partitions) in topics.into_iter().filter(|_| !(is_allowed && is_void)) {
-        let partitions = partitions.into_iter();
-        requests.extend(
-            partitions.map(|(partition, it)| (TopicIdPartition { topic_id, partition }, it)),
-        );
+        for (partition, request) in partitions {
+            let entries = requests.entry(TopicIdPartition { topic_id, partition }).or_default();
+            entries.pop_if(|last| *last == request || !matches!(last, StateRequest::Write(_)));
+            entries.push(request);
+        }
     }
     let (published, group) = (broker.metadata.current(), GroupId::from(group));
     let mut results: Vec<(TopicIdPartition, StateResult)> = Vec::new();
     let mut by_coordinator: BTreeMap<i32, (Vec<_>, Vec<_>)> = BTreeMap::new();
-    for (id @ TopicIdPartition { topic_id, partition }, request) in requests {
+    for (id @ TopicIdPartition { topic_id, partition }, entries) in requests {
         if !is_allowed {
             results.push((id, Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)));
         } else if published.image.topics().partition(topic_id, partition).is_none() {
@@ -52,8 +54,8 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
             let key = SharePartitionKey { group: group.clone(), topic_id, partition };
             let (ids, requests) =
                 by_coordinator.entry(broker.shares.coordinators.partition_for(&key)).or_default();
-            ids.push(id);
-            requests.push((key, request));
+            ids.extend(entries.iter().map(|_| id));
+            requests.extend(entries.into_iter().map(|request| (key.clone(), request)));
         }
     }
     let executing = by_coordinator.into_iter().map(|(partition, (ids, requests))| {
