@@ -71,6 +71,8 @@ const LAYERS: &[Layer] = &[
         ],
     ),
     shell("client", &["protocol", "java", "security", "net"]),
+    shell("schema-formats", &["protocol", "java"]),
+    shell("schema", &["security", "rest", "client", "schema-formats"]),
     shell("streams", &["protocol", "java", "security", "net", "exposition", "client", "schema"]),
     shell("inspection", &["protocol", "security", "net", "terminal", "client"]),
     pure("connect-core", &["protocol", "java", "security"]),
@@ -169,8 +171,6 @@ const LAYERS: &[Layer] = &[
             "rest",
         ],
     ),
-    shell("schema-formats", &["protocol", "java"]),
-    shell("schema", &["security", "rest", "client", "schema-formats"]),
     shell(
         "schema-registry",
         &["protocol", "java", "security", "net", "exposition", "rest", "client", "schema-formats"],
