@@ -97,6 +97,8 @@ def omit_suggestions(definition: dict[str, Any], value: dict[str, Any]) -> None:
 
 
 def is_optional_plugin(item: Any) -> bool:
-    """MirrorMaker needs a JVM, and only Klamm has the PostgreSQL and S3 plugins built in."""
+    """MirrorMaker needs a JVM, and only Klamm has the PostgreSQL, S3 and schema plugins built in."""
+    if isinstance(item, str):
+        return item.startswith("io.confluent.connect.")
     name = item.get("class") if isinstance(item, dict) else None
     return name is not None and (".mirror." in name or not name.startswith("org.apache.kafka."))
