@@ -1,5 +1,5 @@
-//! Limits the references that one validation follows. A recursive schema with alternatives takes
-//! exponential time otherwise, and `jsonschema` has no limit.
+//! The step limit of a validation. Without it, a recursive schema with alternatives takes
+//! exponential time, because `jsonschema` has no limit of its own.
 //!
 //! Each reference is put behind a keyword of our own, which skips it once the steps are used up.
 
