@@ -130,7 +130,11 @@ impl TopicFollower {
         }
     }
 
-    async fn end_offsets(&self) -> Result<Vec<(TopicPartition, i64)>> {
+    /// The end offset of each partition, from its leader.
+    ///
+    /// # Errors
+    /// When a look-up fails.
+    pub async fn end_offsets(&self) -> Result<Vec<(TopicPartition, i64)>> {
         let listed = self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await;
         listed.into_iter().map(|(key, end)| Ok((key, end?.map_or(0, |it| it.offset)))).collect()
     }

@@ -8,6 +8,7 @@ import signal
 import subprocess
 import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from http.client import HTTPException
 
@@ -15,6 +16,7 @@ from confluent_kafka import Consumer, Producer
 
 from certificates import CA, pem
 from cluster import free_ports
+from link import Link
 from registry import Node, Registry
 from waiting import SECONDS_MAX, expect, until
 
@@ -64,7 +66,7 @@ def writer_among(registries):
 
 
 def survive_faults(node, count):
-    choices, slowest = random.Random(0), 0
+    choices, slowest = random.Random(0), {}
     with ExitStack() as running:
         level = {"schema.compatibility.level": "none"}
         registries = [running.enter_context(Registry(node, f"registry-{it}", level)) for it in range(3)]
@@ -75,7 +77,9 @@ def survive_faults(node, count):
                 is_kill, began = fault % 2 == 0, time.monotonic()
                 victim.kill() if is_kill else victim.child.send_signal(signal.SIGSTOP)
                 writers.wait_for_progress()
-                slowest = max(slowest, time.monotonic() - began)
+                kind, seconds = "kill" if is_kill else "pause", time.monotonic() - began
+                slowest[kind] = max(slowest.get(kind, 0), round(seconds, 1))
+                print(f"{time.strftime('%T')} writes have resumed {seconds:.1f} s after a {kind} of {victim.name}", flush=True)
                 victim.start() if is_kill else victim.child.send_signal(signal.SIGCONT)
                 until("it serves again", lambda it=victim: it.request("GET", "/") == {})
         for registry in registries:
@@ -83,7 +87,7 @@ def survive_faults(node, count):
             expect(f"{registry.name} has lost", set(writers.acknowledged) - set(served), set())
             meanings = {(id_, schema) for _, _, id_, schema in served}
             expect("ids and schemas", [len(set(column)) for column in zip(*meanings, strict=True)], [len(meanings)] * 2)
-    print(f"{len(writers.acknowledged)} schemas have survived {count} faults; the longest outage was {slowest:.1f} s")
+    print(f"{len(writers.acknowledged)} schemas have survived {count} faults; the longest outages in seconds: {slowest}")
 
 
 def resume_a_former_writer(node):
@@ -190,9 +194,39 @@ def restore(klamm, scratch, is_overtaken):
     print(f"a restored topic is noticed{', although it has grown since' if is_overtaken else ''}")
 
 
+class DistantNode(Node):
+    """Its clients are told to connect through a link."""
+
+    def properties(self, node):
+        self.link = Link(self.port(node, "PLAINTEXT"), 0, 1e9)
+        return super().properties(node) | {"advertised.listeners": f"PLAINTEXT://127.0.0.1:{self.link.port}"}
+
+
+def use_a_slow_link(klamm, scratch):
+    settings = {"schema.compatibility.level": "none", "kafkastore.timeout.ms": 8000}
+    with DistantNode(klamm, scratch, ["klamm"]) as node, Registry(node, "a", settings) as a, Registry(node, "b", settings) as b:
+        writer = writer_among([a, b])
+        node.link.round_trip_seconds = 0.2
+        # More changes than fit into the timeout. None may be cut off, since that loses the claim.
+        with ThreadPoolExecutor(60) as pool:
+            responses = list(pool.map(lambda size: writer.register("load", fixed(size)), range(60)))
+        expect("the outcomes", {it.get("message") for it in responses}, {None, "The change was not made: earlier ones take too long"})
+        expect("the versions", len(writer.request("GET", "/subjects/load/versions")), sum("id" in it for it in responses))
+
+        # The follower needs longer for this record than it waits for the end offset.
+        follower = b if writer is a else a
+        large = json.dumps({"type": "fixed", "name": "F", "size": 1, "doc": "x" * 600_000})
+        writer.register("large", fixed(1))
+        node.link.bytes_per_second = 400_000
+        expect("the version", writer.register("large", large)["version"], 2)
+        expect("the follower's versions", follower.request("GET", "/subjects/large/versions"), [1, 2])
+    print("over a slow link, excess changes are refused before they begin, and reads are current")
+
+
 def check(klamm, scratch, count):
     restore(klamm, scratch / "restored", is_overtaken=False)
     restore(klamm, scratch / "overtaken", is_overtaken=True)
+    use_a_slow_link(klamm, scratch / "distant")
     with Node(klamm, scratch, ["klamm"]) as node:
         forward_securely(node)
         take_over(node)

@@ -36,6 +36,7 @@ struct Validator {
     /// The locks of the topics that have a look-up.
     turns: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
     is_failing: Arc<AtomicBool>,
+    time_slice: Duration,
 }
 
 /// The validation of the keys or of the values of one batch.
@@ -58,7 +59,7 @@ pub(super) fn validator(config: &BrokerConfig) -> Option<Arc<dyn SchemaValidator
     settings.get("schema.registry.url")?;
     let registry = Registry::new(settings.iter());
     let registry = registry.inspect_err(|error| warn!("cannot validate schemas: {error}")).ok()?;
-    Some(Arc::new(Validator { registry, turns: Mutex::default(), is_failing: Arc::default() }))
+    Some(Arc::new(Validator::new(registry, TIME_SLICE)))
 }
 
 impl SchemaValidator for Validator {
@@ -106,7 +107,7 @@ impl SchemaValidator for Validator {
                 if violations.len() == VIOLATION_COUNT_MAX {
                     break;
                 }
-                if rules.checks_payload && yielded_at.elapsed() >= TIME_SLICE {
+                if rules.checks_payload && yielded_at.elapsed() >= self.time_slice {
                     yield_now().await;
                     yielded_at = Instant::now();
                 }
@@ -117,6 +118,10 @@ impl SchemaValidator for Validator {
 }
 
 impl Validator {
+    fn new(registry: Registry, time_slice: Duration) -> Self {
+        Self { registry, turns: Mutex::default(), is_failing: Arc::default(), time_slice }
+    }
+
     /// Repeats a check until the cache has its schema. Fails if the registry does.
     async fn look_up(
         &self,
@@ -224,5 +229,47 @@ fn log_change(is_failing: &AtomicBool, error: Option<&Error>) {
         (false, Some(error)) => warn!("records with new schemas are refused for now: {error}"),
         (true, None) => info!("the schema registry is available again"),
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::compression::{Compressor, Decompressor};
+    use protocol::records::{BatchBuilder, BatchTemplate, NewRecord, StoredBatch};
+    use schema::{Avro, AvroType};
+
+    use super::*;
+
+    #[derive(serde::Serialize)]
+    struct Count(i64);
+
+    impl AvroType for Count {
+        const SCHEMA: &str = r#""long""#;
+    }
+
+    #[tokio::test]
+    async fn the_validation_of_payloads_yields_after_its_time_slice() {
+        let registry = Registry::new([("schema.registry.url", "mock://")]).unwrap();
+        let mut value = Vec::new();
+        let encode = || registry.encode(("t", Part::Value), &Avro(Count(1)), false, &mut value);
+        registry.resolving(encode).await.unwrap();
+        let mut builder = BatchBuilder::new(BatchTemplate::new(0));
+        let record = NewRecord { timestamp_ms: 0, key: None, value: Some(&value), headers: &[] };
+        builder.append(&record).unwrap();
+        let bytes = builder.finish(&mut Compressor::default()).unwrap();
+        let batch = StoredBatch::parse(&bytes, 0).unwrap();
+        let rules =
+            SchemaValidation { key: None, value: Some(SubjectRule::Topic), checks_payload: true };
+        let validator = Validator::new(registry, Duration::ZERO);
+        let mut decompressor = Decompressor::default();
+
+        // The first validation fills the cache, so the second has nothing else to wait for.
+        let records = batch.records(&mut decompressor, usize::MAX).unwrap();
+        assert!(validator.validate("t", rules, records).await.unwrap().is_empty());
+        let records = batch.records(&mut decompressor, usize::MAX).unwrap();
+        let mut validation = validator.validate("t", rules, records);
+        let mut context = std::task::Context::from_waker(std::task::Waker::noop());
+        assert!(validation.as_mut().poll(&mut context).is_pending());
+        assert!(validation.await.unwrap().is_empty());
     }
 }

@@ -89,3 +89,18 @@ fn schemas_are_registered_checked_compared_and_moved_with_their_ids() {
     cluster.directory.write("n.avsc", "\"int\"");
     assert_eq!(target.run("register n n.avsc").succeeded(), "n: version 1 has the id 10\n");
 }
+
+#[test]
+fn an_export_has_the_versions_of_every_page() {
+    let cluster = Cluster::start("schema-pages");
+    let registry = Registry::start(&cluster, "pages");
+    cluster.directory.write("n.avsc", "\"int\"");
+    registry.run("register first n.avsc").succeeded();
+    let export = registry.run("export").succeeded();
+    let version = export.lines().find(|it| it.contains(r#""schema":"#)).unwrap();
+    let copies = Vec::from_iter((0..200).map(|it| version.replace("first", &format!("s{it}"))));
+    let end = r#"{"kind":"end","formatVersion":1,"count":200}"#;
+    cluster.directory.write("copies.json", &format!("{}\n{end}", copies.join("\n")));
+    registry.run("import copies.json").succeeded();
+    assert_eq!(registry.run("export").succeeded().matches(r#""schema":"#).count(), 201);
+}

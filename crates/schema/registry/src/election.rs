@@ -3,8 +3,8 @@
 //! The group has the protocol type of Confluent's registry and Karapace, and another protocol name.
 //! So the coordinator admits either them or us, and we serve only reads while they hold the group.
 //!
-//! Invariant: an instance acts as the writer only within a session timeout of a heartbeat that the
-//! coordinator has accepted. After a pause it therefore executes no request that was waiting.
+//! Invariant: an instance acts as the writer only within a lease, which begins with a heartbeat
+//! that the coordinator has accepted. After a pause it therefore executes no waiting request.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
@@ -43,7 +43,8 @@ pub(crate) struct Standing {
 
 struct Election {
     standing: Arc<Standing>,
-    session_timeout: Duration,
+    /// The shorter of the session timeout and the rebalance timeout.
+    lease: Duration,
 }
 
 impl Standing {
@@ -83,7 +84,7 @@ impl GroupProtocol for Election {
 
     fn record_confirmation(&self, confirmation: Confirmation, sent_at: Instant) {
         if confirmation == Confirmation::Alive {
-            *lock(&self.standing.lease_end) = sent_at + self.session_timeout;
+            *lock(&self.standing.lease_end) = sent_at + self.lease;
         }
     }
 }
@@ -104,10 +105,12 @@ pub(crate) fn join(
         // The shortest that a broker allows by default.
         ("session.timeout.ms", setting("session.timeout.ms", "6000")),
         ("heartbeat.interval.ms", setting("heartbeat.interval.ms", "500")),
-        ("max.poll.interval.ms", setting("rebalance.timeout.ms", "10000")),
+        // Otherwise two failures in a row would cost two session timeouts.
+        ("max.poll.interval.ms", setting("rebalance.timeout.ms", "3000")),
     ]);
-    let session_timeout = properties.milliseconds("session.timeout.ms")?.unwrap_or_default();
-    Member::join(cluster, &properties, Election { standing: Arc::clone(standing), session_timeout })
+    let timeout = |key| properties.milliseconds(key).map(Option::unwrap_or_default);
+    let lease = timeout("session.timeout.ms")?.min(timeout("max.poll.interval.ms")?);
+    Member::join(cluster, &properties, Election { standing: Arc::clone(standing), lease })
 }
 
 /// Publishes the role that each rebalance gives. It never returns.

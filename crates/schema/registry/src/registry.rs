@@ -9,7 +9,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use client::admin::OffsetSpec;
 use protocol::sync::lock;
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
@@ -121,15 +120,14 @@ impl Registry {
         if self.topic.state.has_diverged() || Instant::now() < *lock(&self.next_catch_up) {
             return false;
         }
-        let Topic { follower, partition, .. } = &self.topic;
-        let listing = follower.admin().list_offsets(follower.partitions(), OffsetSpec::Latest);
-        let Ok(mut listed) = timeout(CATCH_UP_TIMEOUT, listing).await else {
+        let follower = &self.topic.follower;
+        let Ok(listed) = timeout(CATCH_UP_TIMEOUT, follower.end_offsets()).await else {
             *lock(&self.next_catch_up) = Instant::now() + CATCH_UP_TIMEOUT;
             return false;
         };
-        let Some(Ok(end)) = listed.remove(partition) else { return false };
+        let Ok([(partition, end)]) = listed.as_deref() else { return false };
         // The brokers respond, so the records are worth a longer wait.
-        let read = follower.read_to(partition, end.map_or(0, |it| it.offset));
+        let read = follower.read_to(partition, *end);
         matches!(timeout(self.timeout / 2, read).await, Ok(Ok(())))
     }
 

@@ -164,4 +164,26 @@ mod tests {
         assert_eq!((&*url, credentials.as_deref()), ("https://host:1/x", Some("a:p@ss")));
         assert!(!split_credentials("a:secret@host").unwrap_err().to_string().contains("secret"));
     }
+
+    #[tokio::test]
+    async fn the_credentials_source_decides_between_the_url_and_the_setting() {
+        use std::io::{BufRead, BufReader};
+
+        // In Base64, `url:1` and `key:2`.
+        for (source, expected) in [("URL", "dXJsOjE="), ("USER_INFO", "a2V5OjI=")] {
+            let listener = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+            let url = format!("http://url:1@{}", listener.local_addr().unwrap());
+            let server = std::thread::spawn(move || {
+                let mut lines = BufReader::new(listener.accept().unwrap().0).lines();
+                lines.find_map(|it| Some(it.unwrap().split_once(": Basic ")?.1.to_owned()))
+            });
+            let keys = ConfigMap::from_iter([
+                (URL_KEY, url.as_str()),
+                ("basic.auth.user.info", "key:2"),
+                ("basic.auth.credentials.source", source),
+            ]);
+            Http::new(&keys).unwrap().unwrap().send("/subjects", None).await.unwrap_err();
+            assert_eq!(server.join().unwrap().as_deref(), Some(expected));
+        }
+    }
 }

@@ -281,3 +281,41 @@ macro_rules! serdes {
 }
 
 serdes!(Avro<T>, JsonSchema<T>, Protobuf<T>, Dynamic);
+
+#[cfg(test)]
+mod tests {
+    use schema::AvroType;
+
+    use super::*;
+
+    #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+    struct Count(i64);
+
+    impl AvroType for Count {
+        const SCHEMA: &str = r#""long""#;
+    }
+
+    #[derive(Debug, Clone, serde::Serialize, serde::Deserialize)]
+    struct Name(String);
+
+    impl AvroType for Name {
+        const SCHEMA: &str = r#""string""#;
+    }
+
+    #[tokio::test]
+    async fn the_types_of_a_stored_tuple_have_separate_subjects() {
+        Schemas::use_mock("app");
+        let tuple = (Avro(Count(1)), Avro(Name("a".into())), Avro(Count(2)));
+        in_store(&"s".into(), false, || Serde::serialize(&tuple, &mut Vec::new())).unwrap();
+        let registry = Shared::current().unwrap().registry.clone();
+        let internal = |name| format!("app-internal-{name}-value");
+        for subject in [
+            "app-s-changelog-value".to_owned(),
+            internal(std::any::type_name::<Avro<Name>>()),
+            internal(std::any::type_name::<Avro<Count>>()),
+        ] {
+            let versions = registry.get(&format!("/subjects/{subject}/versions")).await.unwrap();
+            assert_eq!(versions.unwrap().to_string(), "[1]", "{subject}");
+        }
+    }
+}

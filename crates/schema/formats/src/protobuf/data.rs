@@ -31,11 +31,11 @@ pub(crate) fn message(
     indexes: &[usize],
 ) -> Result<MessageDescriptor, DataError> {
     let (first, nested) = indexes.split_first().unwrap_or((&0, &[]));
-    let outermost = || file.messages().nth(*first);
-    let found = nested.iter().fold(outermost(), |parent, it| declared_in(&parent?).nth(*it));
+    let outermost = file.messages().nth(*first);
+    let found = nested.iter().fold(outermost.clone(), |parent, it| declared_in(&parent?).nth(*it));
     // Confluent's Python client counts the entries of maps.
     let child = |parent: Option<MessageDescriptor>, it: &usize| parent?.child_messages().nth(*it);
-    let counted = nested.iter().fold(outermost(), child).filter(|it| !it.is_map_entry());
+    let counted = nested.iter().fold(outermost, child).filter(|it| !it.is_map_entry());
     match (found, counted) {
         (Some(found), Some(counted)) if found != counted => Err(DataError::new(format!(
             "the index {indexes:?} is ambiguous; declare nested messages before the map fields"

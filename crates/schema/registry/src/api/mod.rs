@@ -160,7 +160,12 @@ fn respond(body: impl Into<Value>) -> ApiResult<Outcome> {
 }
 
 fn respond_after(changes: Vec<Change>, body: impl Into<Value>) -> ApiResult<Outcome> {
-    Ok(Outcome { body: body.into().to_string(), changes })
+    Ok(Outcome { body: print(&body.into()), changes })
+}
+
+/// Faster than `to_string`, which passes every fragment through a formatter.
+fn print(body: &Value) -> String {
+    serde_json::to_string(body).expect("the keys of a JSON value are strings")
 }
 
 /// Python's serializers probe `/associations`, and tolerate only this status.

@@ -30,7 +30,7 @@ impl Call<'_> {
             if let Some(aliases) = aliases.get(subject) {
                 body["aliases"] = json!(aliases);
             }
-            body.to_string()
+            super::print(&body)
         });
         Ok(Outcome {
             body: format!("[{}]", Vec::from_iter(described).join(",")),

@@ -84,8 +84,10 @@ impl Store {
 
     /// Parses the schemas that another registry has printed, as the first registration would.
     pub(crate) fn compute_digests(&self) {
-        for context in self.highest_ids.keys() {
-            self.ids_of_digest(context, Digest::default());
+        for (context, _, id) in self.by_digest.iter().filter(|(_, digest, _)| digest.is_none()) {
+            if let Some(schema) = self.schema(context, *id) {
+                self.canonical_digest(context, schema);
+            }
         }
     }
 
