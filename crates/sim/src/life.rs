@@ -174,6 +174,7 @@ impl<'a> Life<'a> {
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
             schemas: None,
+            objects: None,
         };
         let claimed = NodeDirectories::claim(&disk, &world.config, &environment.random).await;
         let directories = claimed.map_err(|error| error.to_string())?;

@@ -27,6 +27,7 @@ pub mod ids;
 pub mod json;
 pub mod mutants;
 pub mod nearest;
+pub mod partitioning;
 pub mod record_frame;
 pub mod records;
 #[doc(hidden)]

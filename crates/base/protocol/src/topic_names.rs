@@ -6,6 +6,8 @@ pub const CONSUMER_OFFSETS: &str = "__consumer_offsets";
 pub const TRANSACTION_STATE: &str = "__transaction_state";
 /// Delivery states of share groups.
 pub const SHARE_GROUP_STATE: &str = "__share_group_state";
+/// The states of remote segments. As in Kafka, clients do not see it as internal.
+pub const REMOTE_LOG_METADATA: &str = "__remote_log_metadata";
 
 /// Whether a topic is the brokers' own.
 pub fn is_internal(name: &str) -> bool {

@@ -213,6 +213,9 @@ async fn prepare(
         loggers,
         findings: Findings::default(),
         schemas: super::validation::validator(&config),
+        objects: config.remote_store.as_ref().map(|store| {
+            objects::open(store.scheme, store.options.clone(), variables.iter().cloned().collect())
+        }),
     };
     Ok(Prepared { environment, config, directories, is_new })
 }

@@ -44,7 +44,7 @@ use shared::Shared;
 pub use builder::{Acks, Compression, ProducerBuilder};
 pub use delivery::{Delivery, RecordMetadata};
 pub use metrics::{ProducerMetrics, TopicMetrics};
-pub use partitioner::key_partition;
+pub use protocol::partitioning::key_partition;
 pub use settings::block_max;
 
 /// Sends records to a cluster. Clones share batches, connections and the transaction, and can be

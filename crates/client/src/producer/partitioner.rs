@@ -1,5 +1,7 @@
 //! The partition of a record, as Kafka's producer or librdkafka chooses it.
 
+use protocol::partitioning::key_partition;
+
 /// Chooses partitions for the records of one topic.
 #[derive(Debug)]
 pub(super) struct Partitioner {
@@ -112,29 +114,6 @@ impl KeyHash {
     }
 }
 
-/// The partition of a key in a topic with a positive `count` of partitions, as in Java's producer.
-pub fn key_partition(key: &[u8], count: i32) -> i32 {
-    (murmur2(key) & 0x7fff_ffff) as i32 % count
-}
-
-/// The 32-bit MurmurHash2, with the seed of Kafka's producer.
-fn murmur2(bytes: &[u8]) -> u32 {
-    const SEED: u32 = 0x9747_b28c;
-    const FACTOR: u32 = 0x5bd1_e995;
-    let (words, tail) = bytes.as_chunks();
-    let mut hash = SEED ^ bytes.len() as u32;
-    for word in words {
-        let word = u32::from_le_bytes(*word).wrapping_mul(FACTOR);
-        hash = hash.wrapping_mul(FACTOR) ^ (word ^ (word >> 24)).wrapping_mul(FACTOR);
-    }
-    if !tail.is_empty() {
-        let word = tail.iter().rev().fold(0, |word, byte| (word << 8) | u32::from(*byte));
-        hash = (hash ^ word).wrapping_mul(FACTOR);
-    }
-    hash = (hash ^ (hash >> 13)).wrapping_mul(FACTOR);
-    hash ^ (hash >> 15)
-}
-
 /// The 32-bit FNV-1a hash.
 fn fnv1a(bytes: &[u8]) -> u32 {
     bytes.iter().fold(0x811c_9dc5, |hash, byte| (hash ^ u32::from(*byte)).wrapping_mul(0x0100_0193))
@@ -159,7 +138,7 @@ mod tests {
             ("abc", 479_470_107),
             ("a-little-bit-long-string", -985_981_536),
         ] {
-            assert_eq!(murmur2(key.as_bytes()) as i32, hash);
+            assert_eq!(key_partition(key.as_bytes(), i32::MAX), hash & 0x7fff_ffff);
             let partition = partitioner.choose(Some(key.as_bytes()), 100, 7, |_| None);
             assert_eq!(partition, (hash & 0x7fff_ffff) % 7);
         }

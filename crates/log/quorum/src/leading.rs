@@ -223,7 +223,9 @@ impl Quorum {
                 match self.replica.log.read(&request).await {
                     Ok(ReadOutcome::Slice(slice)) => LogContent::Records(slice),
                     // The log start has moved past it: the next fetch is told of a snapshot.
-                    Ok(ReadOutcome::AtEnd | ReadOutcome::OutOfRange { .. }) => LogContent::Nothing,
+                    Ok(
+                        ReadOutcome::AtEnd | ReadOutcome::Remote | ReadOutcome::OutOfRange { .. },
+                    ) => LogContent::Nothing,
                     Err(_) => return Err(ErrorCode::KAFKA_STORAGE_ERROR),
                 }
             }

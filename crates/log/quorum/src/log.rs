@@ -132,6 +132,7 @@ pub(crate) async fn read(
     let slice = match log.read(&request).await? {
         ReadOutcome::Slice(slice) => slice,
         ReadOutcome::AtEnd => return Ok(Vec::new()),
+        ReadOutcome::Remote => unreachable!("the log of a quorum is not tiered"),
         ReadOutcome::OutOfRange { log_start_offset, log_end_offset } => {
             return Err(ReadLogError::Log(LogError::OffsetOutOfRange {
                 offset: from,

@@ -57,6 +57,23 @@ pub struct LogConfig {
     pub timestamp_before_max_ms: i64,
     /// `message.timestamp.after.max.ms`.
     pub timestamp_after_max_ms: i64,
+    /// None unless `remote.storage.enable` is set. The log may then start before its first segment.
+    pub tier: Option<TierConfig>,
+}
+
+/// The settings of a log whose older records are in remote storage.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct TierConfig {
+    /// Whether segments are copied. Otherwise the other settings have no effect.
+    pub is_copying: bool,
+    /// `local.retention.ms`.
+    pub local_retention_ms: Option<i64>,
+    /// `local.retention.bytes`.
+    pub local_retention_bytes: Option<u64>,
+    /// `remote.copy.lag.ms`.
+    pub copy_lag_ms: Option<i64>,
+    /// `remote.copy.lag.bytes`.
+    pub copy_lag_bytes: Option<u64>,
 }
 
 impl Default for LogConfig {
@@ -87,6 +104,7 @@ impl Default for LogConfig {
             log_append_time: false,
             timestamp_before_max_ms: i64::MAX,
             timestamp_after_max_ms: HOUR_MS,
+            tier: None,
         }
     }
 }

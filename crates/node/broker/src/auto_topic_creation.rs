@@ -17,7 +17,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
-use config::{BrokerConfig, InternalTopicConfig, InternalTopicsConfig};
+use config::{BrokerConfig, InternalTopicConfig, InternalTopicsConfig, MetadataTopicSettings};
 use metadata::controller::check_topic_name;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
@@ -28,7 +28,9 @@ use tracing::{info, warn};
 
 use crate::controller::ControllerChannel;
 use crate::metadata_cache::MetadataCache;
-use metadata::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
+use metadata::topic_names::{
+    CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE,
+};
 
 /// The version of CreateTopics that is sent.
 const VERSION: i16 = 7;
@@ -72,6 +74,7 @@ const INTERNAL_KEYS: [InternalKeys; 3] = [
 pub(crate) struct AutoTopicSettings {
     /// The brokers' own.
     pub internal: InternalTopicsConfig,
+    pub remote_log: MetadataTopicSettings,
     /// The internal topics whose replication factor is a preset, not the operator's choice.
     pub with_preset_factor: Vec<&'static str>,
     /// `num.partitions` where this broker was given it; else -1, and the controller's counts.
@@ -117,6 +120,7 @@ impl From<&BrokerConfig> for AutoTopicSettings {
         let is_preset = |keys: &&InternalKeys| config.settings().is_preset(keys.replication_factor);
         Self {
             internal: config.internal_topics.clone(),
+            remote_log: config.tiering.metadata_topic,
             with_preset_factor: INTERNAL_KEYS.iter().filter(is_preset).map(|it| it.topic).collect(),
             partition_count: if has_count { topics.partition_count } else { -1 },
             replication_factor: if has_factor { topics.replication_factor } else { -1 },
@@ -224,6 +228,7 @@ impl AutoTopicCreation {
                 let own = &internal.share;
                 (Some(own), vec![deleted, compressed_as_sent, kept])
             }
+            REMOTE_LOG_METADATA => return self.remote_log_topic(),
             _ => (None, Vec::new()),
         };
         let (num_partitions, replication_factor, configs) = match own {
@@ -242,6 +247,29 @@ impl AutoTopicCreation {
             num_partitions,
             replication_factor,
             configs,
+            ..CreatableTopic::default()
+        }
+    }
+
+    fn remote_log_topic(&self) -> CreatableTopic<'static> {
+        let own = self.settings.remote_log;
+        let of_offsets = self.replication_factor(CONSUMER_OFFSETS, &self.settings.internal.offsets);
+        let replication_factor = own.replication_factor.unwrap_or(of_offsets);
+        let min_isr = own.min_insync_replicas.unwrap_or((replication_factor - 1).clamp(1, 2));
+        CreatableTopic {
+            name: REMOTE_LOG_METADATA.into(),
+            num_partitions: own.partition_count,
+            replication_factor,
+            configs: vec![
+                config("cleanup.policy", "delete"),
+                config("retention.ms", own.retention_ms.to_string()),
+                config("retention.bytes", "-1"),
+                config("min.insync.replicas", min_isr.to_string()),
+                config("remote.storage.enable", "false"),
+                // Local segments are deleted on the word of these records.
+                config("flush.messages", "1"),
+                config("unclean.leader.election.enable", "false"),
+            ],
             ..CreatableTopic::default()
         }
     }

@@ -13,6 +13,7 @@ use config::{
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
 use protocol::sync::lock;
 use protocol::topic::TopicName;
+use protocol::topic_names::{REMOTE_LOG_METADATA, is_internal};
 use std::sync::{Arc, Mutex, PoisonError, RwLock};
 
 const NEXT_STEP: &str = "Correct the setting or delete it, with `klamm configs --alter \
@@ -111,7 +112,11 @@ pub(crate) trait TopicConfigs: Send + Sync {
 impl TopicConfigs for BrokerConfig {
     fn of_topic(&self, topic: &TopicName, image: &MetadataImage) -> TopicConfig {
         let own = image.configs().of(&ConfigResource::topic(topic.as_str()));
-        self.topic_config(own.into_iter().flatten())
+        let mut config = self.topic_config(own.into_iter().flatten());
+        if is_internal(topic.as_str()) || topic.as_str() == REMOTE_LOG_METADATA {
+            config.log.tier = None;
+        }
+        config
     }
 
     fn producer_expiration_ms(&self) -> i64 {

@@ -40,6 +40,8 @@ pub struct Environment {
     pub findings: Findings,
     /// None without a usable `confluent.schema.registry.url`.
     pub schemas: Option<Arc<dyn SchemaValidator>>,
+    /// The store of tiered storage; none unless that is configured.
+    pub objects: Option<Arc<dyn objects::Store>>,
 }
 
 impl Environment {

@@ -38,6 +38,7 @@ mod producers;
 mod quotas;
 pub mod random;
 mod read_mostly;
+mod remote_log;
 pub mod replica_metadata;
 mod replication;
 pub mod schemas;

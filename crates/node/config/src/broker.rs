@@ -22,9 +22,11 @@ use crate::network::{MetricsConfig, NetworkConfig};
 use crate::node::NodeConfig;
 use crate::quorum::{MetadataLogConfig, QuorumConfig};
 use crate::quotas::{QuotaSettings, quotas};
+use crate::remote_store::RemoteStoreConfig;
 use crate::replication::ReplicationConfig;
 use crate::security::SecurityConfig;
 use crate::settings::{Base, Settings, Sources};
+use crate::tiering::TieringSettings;
 use crate::topic::{TopicConfig, TopicDefaults};
 
 /// The configuration of a node. Times are in milliseconds, sizes in bytes.
@@ -53,6 +55,9 @@ pub struct BrokerConfig {
     pub metrics: MetricsConfig,
     pub client_telemetry: ClientTelemetrySettings,
     pub quotas: QuotaSettings,
+    /// None unless tiered storage is enabled.
+    pub remote_store: Option<RemoteStoreConfig>,
+    pub tiering: TieringSettings,
     pub(super) topic_defaults: TopicDefaults,
     /// The texts that the configuration was read from.
     pub(super) settings: Settings,
@@ -151,6 +156,8 @@ impl BrokerConfig {
                 is_received: settings.boolean("klamm.client.metrics.receive")?,
             },
             quotas: quotas(&settings)?,
+            remote_store: RemoteStoreConfig::new(&settings)?,
+            tiering: TieringSettings::new(&settings)?,
             topic_defaults: TopicDefaults::new(&settings)?,
             node,
             listeners,

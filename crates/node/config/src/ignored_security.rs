@@ -49,8 +49,6 @@ pub(super) fn find<'a>(
         key @ "allow.everyone.if.no.acl.found" => {
             !is_true(variable.value) && in_force(key).is_some_and(is_true)
         }
-        // Not implemented either, but no matter of security.
-        "remote.log.storage.system.enable" => false,
         key => broker_key(base_name(key)).is_some_and(|key| {
             let value = Value::parse(key, variable.value).ok();
             key.support == Support::Refused && value.is_none_or(|it| asks_for_something(key, &it))

@@ -16,6 +16,10 @@ const THREAD_COUNTS: &[&str] = &[
     "num.replica.fetchers",
     "num.recovery.threads.per.data.dir",
     "background.threads",
+    "remote.log.manager.copier.thread.pool.size",
+    "remote.log.manager.expiration.thread.pool.size",
+    "remote.log.manager.follower.thread.pool.size",
+    "remote.log.reader.threads",
 ];
 const CLEANER_THREADS: &str = "log.cleaner.threads";
 const CONNECTION_LIMITS: &[&str] = &["max.connections", "max.connection.creation.rate"];

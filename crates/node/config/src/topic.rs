@@ -5,12 +5,13 @@
 use std::collections::BTreeMap;
 
 use protocol::compression::{Codec, Compression};
-use storage::config::LogConfig;
+use storage::config::{LogConfig, TierConfig};
 
 use crate::client_keys::unknown_topic_key_message;
 use crate::error::{ConfigError, ConfigWarning};
 use crate::key::ConfigKey;
 use crate::keys::{broker_key, topic_key, topic_keys, topic_synonyms};
+use crate::remote_store;
 use crate::schemas::{SchemaValidation, SubjectRule};
 use crate::settings::Settings;
 use crate::value::Value;
@@ -29,6 +30,8 @@ pub struct TopicConfig {
 pub(super) struct TopicDefaults {
     values: TopicValues,
     config: TopicConfig,
+    /// Whether tiered storage is enabled on this node.
+    has_tier: bool,
 }
 
 /// The values of one topic, by key.
@@ -52,8 +55,12 @@ impl TopicDefaults {
             );
         }
         values.check()?;
-        let config = values.config();
-        Ok(Self { values, config })
+        let has_tier = remote_store::is_enabled(settings)?;
+        if has_tier {
+            values.check_local_retention()?;
+        }
+        let config = values.config(has_tier);
+        Ok(Self { values, config, has_tier })
     }
 
     /// The configuration of a topic without values of its own.
@@ -79,7 +86,7 @@ impl TopicDefaults {
             let value = value.or_else(|| deletes_nothing(key.name));
             values.0.extend(value.map(|value| (key.name, value)));
         }
-        values.config()
+        values.config(self.has_tier)
     }
 
     /// Checks values that a topic would have of its own.
@@ -91,7 +98,11 @@ impl TopicDefaults {
             };
             values.0.insert(key.name, Value::parse(key, text)?);
         }
-        values.check()
+        values.check()?;
+        match values.boolean("remote.storage.enable") {
+            true => values.check_tiering(self.has_tier),
+            false => Ok(()),
+        }
     }
 }
 
@@ -116,6 +127,7 @@ pub(super) fn deletes_nothing(key: &str) -> Option<Value> {
     match key {
         "cleanup.policy" => Some(Value::List(Vec::new())),
         "retention.ms" | "retention.bytes" => Some(Value::Integer(-1)),
+        "remote.storage.enable" => Some(Value::Boolean(true)),
         _ => None,
     }
 }
@@ -201,12 +213,89 @@ impl TopicValues {
                  max.compaction.lag.ms ({max})"
             )));
         }
-        if self.boolean("remote.storage.enable") {
-            let text = "Tiered Storage functionality is disabled in the broker. Topic cannot be \
-                        configured with remote log storage.";
-            return Err(ConfigError::Conflict(text.to_owned()));
+        Ok(())
+    }
+
+    fn check_tiering(&self, has_tier: bool) -> Result<(), ConfigError> {
+        let conflict = |text: &str| Err(ConfigError::Conflict(text.to_owned()));
+        if !has_tier {
+            return conflict(
+                "Tiered Storage functionality is disabled in the broker. Topic cannot be \
+                 configured with remote log storage.",
+            );
+        }
+        if self.has_policy("compact") {
+            return conflict(
+                "Remote log storage only supports topics with cleanup.policy=delete or \
+                 cleanup.policy being an empty list.",
+            );
+        }
+        self.check_local_retention()?;
+        for unit in ["bytes", "ms"] {
+            let (key, local) = (format!("remote.copy.lag.{unit}"), self.local_retention(unit));
+            if local >= 0 && self.integer(&key) > local {
+                let reason = format!(
+                    "Value must not exceed local.retention.{unit} (effective value: {local})"
+                );
+                return Err(ConfigError::value(&key, &self.integer(&key).to_string(), &reason));
+            }
+            let is_total = local == self.integer(&format!("retention.{unit}"));
+            if self.boolean("remote.log.copy.disable") && !is_total {
+                return conflict(&format!(
+                    "When `remote.log.copy.disable` is set to true, the `local.retention.{unit}` \
+                     and `retention.{unit}` must be set to the identical value because there will \
+                     be no more logs copied to the remote storage."
+                ));
+            }
         }
         Ok(())
+    }
+
+    fn check_local_retention(&self) -> Result<(), ConfigError> {
+        for unit in ["bytes", "ms"] {
+            let (total, local) =
+                (self.integer(&format!("retention.{unit}")), self.local_retention(unit));
+            let reason = match local {
+                _ if total < 0 => continue,
+                -1 => format!("Value must not be -1 as retention.{unit} value is set as {total}."),
+                _ if local <= total => continue,
+                _ => {
+                    format!("Value must not be more than retention.{unit} property value: {total}")
+                }
+            };
+            return Err(ConfigError::value(
+                &format!("local.retention.{unit}"),
+                &local.to_string(),
+                &reason,
+            ));
+        }
+        Ok(())
+    }
+
+    /// `local.retention.ms` or `local.retention.bytes`, where -2 stands for the total retention.
+    fn local_retention(&self, unit: &str) -> i64 {
+        match self.integer(&format!("local.retention.{unit}")) {
+            -2 => self.integer(&format!("retention.{unit}")),
+            local => local,
+        }
+    }
+
+    /// A node without a store, or with a compacted log, keeps the remote records in the log and
+    /// copies no more. Otherwise one misconfigured leader would discard them for all replicas.
+    fn tier(&self, has_tier: bool) -> Option<TierConfig> {
+        let lag = |unit| match self.integer(&format!("remote.copy.lag.{unit}")) {
+            -1 => self.local_retention(unit),
+            lag => lag,
+        };
+        self.boolean("remote.storage.enable").then(|| TierConfig {
+            is_copying: has_tier
+                && !self.boolean("remote.log.copy.disable")
+                && !self.has_policy("compact"),
+            local_retention_ms: Some(self.local_retention("ms")).filter(|limit| *limit >= 0),
+            local_retention_bytes: u64::try_from(self.local_retention("bytes")).ok(),
+            copy_lag_ms: Some(lag("ms")).filter(|limit| *limit >= 0),
+            copy_lag_bytes: u64::try_from(lag("bytes")).ok(),
+        })
     }
 
     fn compression(&self) -> Option<Compression> {
@@ -225,7 +314,7 @@ impl TopicValues {
         Some(Compression::with_level(codec, level).unwrap_or(default))
     }
 
-    fn log_config(&self) -> LogConfig {
+    fn log_config(&self, has_tier: bool) -> LogConfig {
         let limit = |name| Some(self.integer(name)).filter(|limit| *limit != i64::MAX);
         let for_tests = self.0.contains_key("internal.segment.bytes");
         let segment_bytes = if for_tests { "internal.segment.bytes" } else { "segment.bytes" };
@@ -253,15 +342,16 @@ impl TopicValues {
             log_append_time: self.text("message.timestamp.type") == "LogAppendTime",
             timestamp_before_max_ms: self.integer("message.timestamp.before.max.ms"),
             timestamp_after_max_ms: self.integer("message.timestamp.after.max.ms"),
+            tier: self.tier(has_tier),
         }
     }
 
-    fn config(&self) -> TopicConfig {
+    fn config(&self, has_tier: bool) -> TopicConfig {
         let rule = |switch, strategy| {
             SubjectRule::from_class(self.text(strategy)).filter(|_| self.boolean(switch))
         };
         TopicConfig {
-            log: self.log_config(),
+            log: self.log_config(has_tier),
             min_insync_replicas: i32::try_from(self.integer("min.insync.replicas")).unwrap_or(1),
             schemas: SchemaValidation {
                 key: rule("confluent.key.schema.validation", "confluent.key.subject.name.strategy"),

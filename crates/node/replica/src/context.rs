@@ -25,6 +25,11 @@ pub trait LogView {
     /// The first offset of the log.
     fn log_start_offset(&self) -> Offset;
 
+    /// The first offset on this broker's disk. The records before it are committed.
+    fn local_start_offset(&self) -> Offset {
+        self.log_start_offset()
+    }
+
     /// The offset behind the last record.
     fn log_end_offset(&self) -> Offset;
 

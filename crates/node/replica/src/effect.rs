@@ -53,6 +53,13 @@ pub enum Effect {
         /// The leader epoch.
         epoch: LeaderEpoch,
     },
+    /// The leader has the next records only in remote storage. Find a remote segment to continue
+    /// after, then call [`crate::Partition::on_tier_read`].
+    ReadTier {
+        leader: BrokerId,
+        /// The leader epoch.
+        epoch: LeaderEpoch,
+    },
     /// Move the log start offset up, as the leader has.
     AdvanceLogStart(Offset),
     /// Fetch again only after `replica.fetch.backoff.ms`.

@@ -369,6 +369,23 @@ impl Partition {
         self.as_follower(|follower, state, effects| follower.on_truncated(context, state, effects))
     }
 
+    /// Takes the result of [`Effect::ReadTier`] in `epoch`: the offset at which the log can
+    /// continue, if one was found. Returns whether the log is to start over there; then call
+    /// [`Self::on_truncated`].
+    pub fn on_tier_read(
+        &mut self,
+        context: &Context<'_>,
+        epoch: LeaderEpoch,
+        end: Option<Offset>,
+    ) -> bool {
+        match &mut self.role {
+            Role::Follower(follower) if epoch == self.state.leader_epoch => {
+                follower.on_tier_read(context, &self.state, end)
+            }
+            _ => false,
+        }
+    }
+
     /// Takes the leader's answer to [`Effect::AskLeaderOffsets`].
     pub fn on_leader_offsets(
         &mut self,
@@ -677,6 +694,6 @@ impl ReplicaState {
     /// newer than what a crash left.
     pub(crate) fn bound_by(&mut self, log: &dyn LogView) {
         let inside = self.high_watermark.min(log.log_end_offset());
-        self.high_watermark = inside.max(log.log_start_offset());
+        self.high_watermark = inside.max(log.local_start_offset());
     }
 }

@@ -235,6 +235,7 @@ impl Machines {
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
             schemas: None,
+            objects: None,
         };
         let (stop, stopping) = oneshot::channel();
         let task = spawn(live(environment, machine.file.clone(), stopping, Arc::clone(&is_ready)));

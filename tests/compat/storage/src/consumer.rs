@@ -71,7 +71,7 @@ async fn fetch(log: &Log, request: &ReadRequest) -> Result<Option<LogSlice>> {
     match log.read(request).await? {
         ReadOutcome::Slice(slice) => Ok(Some(slice)),
         ReadOutcome::AtEnd => Ok(None),
-        ReadOutcome::OutOfRange { .. } => {
+        ReadOutcome::Remote | ReadOutcome::OutOfRange { .. } => {
             bail!("fetch from {}: out of range", request.fetch_offset)
         }
     }

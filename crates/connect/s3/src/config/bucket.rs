@@ -12,12 +12,12 @@ use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use md5::{Digest, Md5};
 use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::{BackoffConfig, RetryConfig};
+use objects::aws::{CredentialsConfig, Role, Source, amazon_endpoint, bucket_endpoint};
+use objects::http::parse_endpoint;
 use url::Url;
 
 use super::values::{class, invalid, missing, secret, text};
-use crate::store::{
-    BucketConfig, CredentialsConfig, Role, Source, amazon_endpoint, bucket_endpoint, parse_endpoint,
-};
+use crate::store::BucketConfig;
 
 const PROVIDER: &str = "s3.credentials.provider.class";
 const CUSTOMER_KEY: &str = "s3.sse.customer.key";

@@ -74,7 +74,7 @@ impl Cleaner {
     ) -> Result<(Offset, CleaningStatistics), CleaningError> {
         let _cleaning = log.cleaning.lock().await;
         // A repair has made more of the log dirty since the range was chosen.
-        if log.cleaned_to().is_some_and(|to| to.max(log.log_start_offset()) < range.first_dirty) {
+        if log.cleaned_to().is_some_and(|to| to.max(log.local_start_offset()) < range.first_dirty) {
             return Err(CleaningError::GivenUp);
         }
         let mut cleaning = Cleaning {

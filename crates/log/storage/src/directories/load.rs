@@ -286,6 +286,9 @@ impl PartitionLoader {
         };
         let recovery_point = recovery_point.unwrap_or(Offset::ZERO);
         let clean_stop = directory.last_stop.is_some();
+        // The checkpoint has no entry yet if tiering was enabled after it was written.
+        let listed_start = listed.as_ref().filter(|_| self.config.tier.is_some());
+        let log_start_offset = log_start_offset.or(listed_start.map(|it| it.log_start_offset));
         let options = OpenOptions {
             directory: path.clone(),
             config: self.config,

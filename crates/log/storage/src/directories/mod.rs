@@ -63,7 +63,7 @@ pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedEpoc
 pub use moves::{MoveError, Orphan};
 pub use partition::{PartitionLog, PlacedLog, TopicIdPartition};
 pub use room::room_bytes;
-pub use survey::Survey;
+pub use survey::{REMOTE_CACHE_NAME, REMOTE_SNAPSHOT_NAME, Survey};
 pub use upkeep::Upkeep;
 
 use delete::Deletion;

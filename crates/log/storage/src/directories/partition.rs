@@ -51,7 +51,7 @@ impl PartitionLog {
         high_watermark: Option<Offset>,
         is_incomplete: bool,
     ) -> Self {
-        let (start, end) = (log.log_start_offset(), log.log_end_offset());
+        let (start, end) = (log.local_start_offset(), log.log_end_offset());
         Self {
             topic_partition,
             topic_id: topic_id.map(OnceLock::from).unwrap_or_default(),

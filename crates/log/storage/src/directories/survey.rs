@@ -18,7 +18,11 @@ use crate::names::{PartitionDirectoryName, PartitionDirectoryStage, TopicPartiti
 
 /// Kafka's other names in a log directory, beside partitions and the files written by this crate:
 /// the start of a quorum's log, and the indexes of segments in the remote tier.
-const OTHERS: [&str; 2] = ["bootstrap.checkpoint", "remote-log-index-cache"];
+const OTHERS: [&str; 3] = ["bootstrap.checkpoint", REMOTE_CACHE_NAME, REMOTE_SNAPSHOT_NAME];
+/// The directory for downloads from remote storage. Kafka refuses any other name.
+pub const REMOTE_CACHE_NAME: &str = "remote-log-index-cache";
+/// The file with the replayed state of `__remote_log_metadata`.
+pub const REMOTE_SNAPSHOT_NAME: &str = "klamm-remote-log-snapshot";
 
 /// The contents of a log directory. All names are in order.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]

@@ -68,6 +68,13 @@ impl LeaderEpochs {
         removed > 0 || from != start
     }
 
+    /// Notes that `epoch` begins at `start`, if that extends the history into the past.
+    pub fn prepend(&mut self, epoch: LeaderEpoch, start: Offset) {
+        if self.earliest().is_some_and(|(earliest, from)| epoch <= earliest && start < from) {
+            self.starts.insert(epoch, start);
+        }
+    }
+
     /// Forgets all epochs.
     pub fn clear(&mut self) {
         self.starts.clear();

@@ -87,7 +87,7 @@ impl Log {
             }
         };
         LogSummary {
-            log_start_offset: state.log_start_offset,
+            log_start_offset: state.local_start_offset(),
             log_end_offset: state.log_end.offset,
             last_stable_offset,
             cleaned_to: state.cleaned_to,

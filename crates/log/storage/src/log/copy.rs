@@ -112,9 +112,12 @@ impl Log {
         size_max: usize,
         now_ms: i64,
     ) -> Result<Copied, AppendError> {
-        let start = source.log_start_offset();
+        let start = source.local_start_offset();
         if self.log_end_offset() < start {
-            self.truncate_fully_and_start_at(start, now_ms).await?;
+            match source.tier_state(now_ms).await? {
+                Some(tier) => self.start_after_tier(&tier, now_ms).await?,
+                None => self.truncate_fully_and_start_at(start, now_ms).await?,
+            }
         }
         let request = ReadRequest::new(self.log_end_offset(), source.log_end_offset(), size_max);
         let mut bytes = 0;
@@ -136,7 +139,7 @@ impl Log {
             // Compaction has left nothing before the bound.
             ReadOutcome::AtEnd => self.skip_to(request.upper_bound, now_ms).await?,
             // The source begins or ends elsewhere by now.
-            ReadOutcome::OutOfRange { .. } => {}
+            ReadOutcome::Remote | ReadOutcome::OutOfRange { .. } => {}
         }
         let end = self.log_end_offset();
         self.advance_log_start(source.log_start_offset().min(end)).await?;
@@ -231,6 +234,7 @@ impl HeldLog<'_> {
             std::mem::swap(&mut state.guards, &mut copied.guards);
             std::mem::swap(&mut state.gaps_under_repair, &mut copied.gaps_under_repair);
             state.cleaned_to = copied.cleaned_to;
+            state.tiered_end = copied.tiered_end;
             state.truncated_to = None;
             // Whoever reads the files of before looks again.
             state.truncations = copied.truncations + 1;

@@ -50,9 +50,11 @@ mod saved;
 mod scrub;
 mod settling;
 mod state;
+mod tiering;
 mod timestamps;
 mod transactions;
 mod truncate;
+mod upload;
 pub mod verification;
 mod writer;
 
@@ -77,7 +79,7 @@ use crate::segment::{Progress, ScanError, Segment};
 pub(crate) use epoch_marker::is_epoch_marker;
 
 pub use crate::segment::{
-    BatchFault, DamageFault, DamagedRange, IndexFault, ReadFrom, TimestampOffset,
+    BatchFault, DamageFault, DamagedRange, IndexFault, ReadFrom, TimestampOffset, find_in_batch,
 };
 
 pub use append::{AppendError, AppendOrigin, Appended, Codecs, LeaderAppend};
@@ -89,6 +91,8 @@ pub use repair::{Replacement, SegmentRepair};
 pub use retention::RetentionTime;
 pub use saved::{SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
 pub use scrub::{DamagedSegment, LogPlace, ScrubError};
+pub use tiering::{SegmentExtent, TierState};
+pub use upload::{SegmentUpload, UploadError};
 
 pub(crate) use compaction::{CleanedSegment, CompactionView};
 use flush::Flushed;
@@ -136,9 +140,18 @@ impl Log {
         Ok(())
     }
 
-    /// Replaces the settings; they hold from the next operation on.
+    /// Replaces the settings; they hold from the next operation on. A log that is no longer tiered
+    /// starts with its local records.
     pub fn update_config(&self, config: LogConfig) {
-        self.lock().config = Arc::new(config);
+        let mut state = self.lock();
+        if config.tier.is_none() {
+            state.tiered_end = Offset::ZERO;
+            let start = state.local_start_offset();
+            if start > state.log_start_offset {
+                state.move_start(start);
+            }
+        }
+        state.config = Arc::new(config);
     }
 
     /// Renames the partition's directory; files held open follow.
@@ -198,7 +211,7 @@ impl Log {
         self.lock().log_start_offset
     }
 
-    /// Where the first segment begins; the log start offset is there or behind.
+    /// The base offset of the first local segment.
     pub fn first_base_offset(&self) -> Offset {
         self.lock().segments[0].base_offset()
     }

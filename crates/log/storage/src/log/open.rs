@@ -204,8 +204,7 @@ impl Loader<'_> {
         let mut listing = Listing::tidy(self.disk, &self.directory, listed).await?;
         listing.expect_listed(options);
         let mut loaded = self.load_segments(&listing, options).await?;
-        let first = loaded.segments[0].base_offset();
-        let log_start_offset = loaded.log_start_offset.max(first);
+        let log_start_offset = self.log_start_of(&loaded);
         let log_end_offset = loaded.log_end_offset;
         let flushed = self.settle_epochs(&mut loaded, log_start_offset).await?;
         let snapshots = self.remove_snapshots(&listing, &loaded).await?;
@@ -232,6 +231,7 @@ impl Loader<'_> {
             config: self.config.clone(),
             segments: loaded.segments.into(),
             log_start_offset,
+            tiered_end: Offset::ZERO,
             is_removal_unsynced: false,
             log_end,
             recovery_point: loaded.recovery_point,
@@ -269,6 +269,13 @@ impl Loader<'_> {
             damaged: loaded.damaged,
             malformed_epochs: loaded.malformed_epochs,
         })
+    }
+
+    fn log_start_of(&self, loaded: &Loaded) -> Offset {
+        match self.config.tier {
+            Some(_) => loaded.log_start_offset,
+            None => loaded.log_start_offset.max(loaded.segments[0].base_offset()),
+        }
     }
 
     /// Prepares the last segment for appends. Returns whether it and the names in the directory are

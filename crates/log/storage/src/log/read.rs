@@ -1,8 +1,7 @@
 //! Reads: where in which file the batches lie that a fetch asks for.
 //!
 //! Not the job of this module: moving the bytes. An answer names a file and a range of it, so that
-//! they can go from the page cache to a socket. Tiered storage will add an answer of its own for
-//! offsets that are in the log but not in a local file.
+//! they can go from the page cache to a socket.
 
 use std::sync::Arc;
 
@@ -40,6 +39,8 @@ pub enum ReadOutcome {
     Slice(LogSlice),
     /// The offset is in the log, but there is nothing at it below the upper bound.
     AtEnd,
+    /// The offset is in the log, but below its local segments.
+    Remote,
     /// The offset is not in the log.
     OutOfRange {
         /// The first offset of the log.
@@ -178,6 +179,9 @@ impl Log {
         }
         if request.fetch_offset >= request.upper_bound.min(log_end.offset) {
             return Err(ReadOutcome::AtEnd);
+        }
+        if request.fetch_offset < state.segments[0].base_offset() {
+            return Err(ReadOutcome::Remote);
         }
         let start = state.recent.find(request.fetch_offset).and_then(|batch| {
             let segment = floor_index(&state.segments, batch.segment)?;

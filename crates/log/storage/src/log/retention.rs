@@ -1,6 +1,9 @@
 //! The start of the log moves up: by `retention.ms`, `retention.bytes` and DeleteRecords; segments
 //! that lie wholly below it are removed.
 //!
+//! A tiered log also removes segments by `local.retention.*`, once remote storage has them. That
+//! does not move its start.
+//!
 //! A removed file first gets another name, so that readers can go on for `file.delete.delay.ms`,
 //! and a crash does not bring it back.
 
@@ -46,6 +49,8 @@ struct Expired {
     segment: Arc<Segment>,
     /// Whether its age alone says so.
     by_age: bool,
+    /// Whether its records stay in the log, in remote storage.
+    is_tiered: bool,
 }
 
 impl Log {
@@ -102,7 +107,7 @@ impl Log {
                 return Err(error);
             }
         }
-        let removed = self.lock().remove_first(expired);
+        let removed = self.lock().remove_first(expired, confirmed[0].is_tiered);
         writer.changing_files = true;
         self.mark_segments_deleted(&mut writer, &removed, now_ms).await?;
         writer.changing_files = false;
@@ -151,7 +156,7 @@ impl Log {
     async fn without_doubtful(&self, mut expired: Vec<Expired>, now_ms: i64) -> Vec<Expired> {
         protocol::mutant!(retention_trusts_corrupt_timestamps { return expired });
         let oldest_ms = now_ms.saturating_sub(self.config().retention_ms.unwrap_or(0));
-        for (index, Expired { segment, by_age }) in expired.iter().enumerate() {
+        for (index, Expired { segment, by_age, .. }) in expired.iter().enumerate() {
             let is_young = segment.progress().appended_ms >= oldest_ms;
             if *by_age && is_young && segment.has_corrupt_tail().await.unwrap_or(false) {
                 expired.truncate(index);
@@ -184,12 +189,12 @@ impl Log {
     }
 
     /// The log start offset, if a start would not find it where the first segment begins: after
-    /// DeleteRecords, and while a power loss can bring back removed segments.
+    /// DeleteRecords, with tiering, and while a power loss can bring back removed segments.
     pub(crate) fn log_start_to_save(&self) -> Option<Offset> {
         let state = self.lock();
         let start = state.log_start_offset;
         let is_behind = start > state.segments[0].base_offset();
-        (is_behind || state.is_removal_unsynced).then_some(start)
+        (is_behind || state.is_removal_unsynced || state.config.tier.is_some()).then_some(start)
     }
 
     /// Removes the files whose delay is over. Returns when the next ones are due, if there are any.
@@ -306,15 +311,49 @@ impl Writer {
 impl Expired {
     /// Whether its batches were looked at if that is necessary.
     fn is_confirmed_by(&self, before: &Self) -> bool {
-        Arc::ptr_eq(&self.segment, &before.segment) && (before.by_age || !self.by_age)
+        Arc::ptr_eq(&self.segment, &before.segment)
+            && self.is_tiered == before.is_tiered
+            && (before.by_age || !self.by_age)
     }
 }
 
 impl State {
     /// The first segments, as far as they have expired for any reason.
     fn expired_segments(&self, high_watermark: Offset, now_ms: i64) -> Vec<Expired> {
+        let config = &self.config;
+        let limits = (config.retention_ms, config.retention_bytes);
+        let limits = if config.delete { limits } else { (None, None) };
+        let Some(tier) = config.tier.filter(|tier| tier.is_copying) else {
+            return self.segments_beyond(limits, high_watermark, now_ms);
+        };
+        // Remote records are older, so they expire first.
+        if self.log_start_offset >= self.segments[0].base_offset() {
+            let expired = self.segments_beyond(limits, high_watermark, now_ms);
+            if !expired.is_empty() {
+                return expired;
+            }
+        }
+        let limits = (tier.local_retention_ms, tier.local_retention_bytes);
+        let tiered = self.segments_beyond(limits, high_watermark.min(self.tiered_end), now_ms);
+        tiered.into_iter().map(|it| Expired { by_age: false, is_tiered: true, ..it }).collect()
+    }
+
+    /// Whether local retention waits only for the active segment to be copied.
+    pub(super) fn is_roll_due_for_tier(&self, high_watermark: Offset, now_ms: i64) -> bool {
+        let Some(tier) = self.config.tier.filter(|tier| tier.is_copying) else { return false };
+        let limits = (tier.local_retention_ms, tier.local_retention_bytes);
+        (self.log_end.segment..self.log_end.offset).contains(&self.tiered_end)
+            && self.segments_beyond(limits, high_watermark, now_ms).len() == self.segments.len()
+    }
+
+    /// The first segments below `high_watermark` that exceed a limit or precede the log start.
+    fn segments_beyond(
+        &self,
+        (limit_ms, limit_bytes): (Option<i64>, Option<u64>),
+        high_watermark: Offset,
+        now_ms: i64,
+    ) -> Vec<Expired> {
         let size_bytes: u64 = self.segments.iter().map(|segment| segment.size()).sum();
-        let limit_bytes = self.config.retention_bytes.filter(|_| self.config.delete);
         let mut surplus_bytes = limit_bytes.and_then(|limit| size_bytes.checked_sub(limit));
         let mut expired = Vec::new();
         for (index, segment) in self.segments.iter().enumerate() {
@@ -327,11 +366,12 @@ impl State {
             let by_start = next.is_some_and(|next| next.base_offset() <= self.log_start_offset);
             let by_size = surplus_bytes.is_some_and(|surplus| surplus >= size);
             let by_age = !by_start && !by_size;
-            if by_age && !self.is_too_old(segment, now_ms) {
+            let age_ms = now_ms.saturating_sub(segment.progress().newest_ms());
+            if by_age && limit_ms.is_none_or(|limit_ms| age_ms <= limit_ms) {
                 break;
             }
             surplus_bytes = surplus_bytes.map(|surplus| surplus.saturating_sub(size));
-            expired.push(Expired { segment: segment.clone(), by_age });
+            expired.push(Expired { segment: segment.clone(), by_age, is_tiered: false });
         }
         expired
     }
@@ -353,29 +393,21 @@ impl State {
         floor_index(&self.segments, sure_from).unwrap_or(0)
     }
 
-    fn is_too_old(&self, segment: &Segment, now_ms: i64) -> bool {
-        let Some(retention_ms) = self.config.retention_ms else {
-            return false;
-        };
-        let age_ms = now_ms.saturating_sub(segment.progress().newest_ms());
-        self.config.delete && age_ms > retention_ms
-    }
-
-    /// Takes the first segments out of the log, which then starts no earlier than the next one.
-    fn remove_first(&mut self, count: usize) -> Vec<Arc<Segment>> {
+    /// Removes the first segments. Unless they are tiered, the log then starts after them.
+    fn remove_first(&mut self, count: usize, are_tiered: bool) -> Vec<Arc<Segment>> {
         assert!(count < self.segments.len(), "a log has a segment");
         let (removed, kept) = self.segments.split_at(count);
         let (removed, kept) = (removed.to_vec(), kept.to_vec());
         let start = kept[0].base_offset();
         self.replace_segments(kept);
         self.is_removal_unsynced = true;
-        if start > self.log_start_offset {
+        if start > self.log_start_offset && !are_tiered {
             self.move_start(start);
         }
         removed
     }
 
-    fn move_start(&mut self, offset: Offset) {
+    pub(super) fn move_start(&mut self, offset: Offset) {
         assert!(offset <= self.log_end.offset, "a log starts before it ends");
         self.log_start_offset = offset;
         // In the file this follows with the next epoch; a log that is opened does it again.

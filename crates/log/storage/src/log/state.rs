@@ -22,7 +22,10 @@ pub(super) struct State {
     pub(super) directory: Arc<Path>,
     pub(super) config: Arc<LogConfig>,
     pub(super) segments: Segments,
+    /// It is below the first segment only if the log is tiered.
     pub(super) log_start_offset: Offset,
+    /// Remote storage has the local records below this offset.
+    pub(super) tiered_end: Offset,
     /// Whether the first segments were removed and a power loss can bring them back.
     pub(super) is_removal_unsynced: bool,
     pub(super) log_end: LogEnd,
@@ -123,6 +126,7 @@ impl State {
         assert_eq!(self.active().base_offset(), log_end.segment, "a log ends in its last segment");
         self.log_end = log_end;
         self.log_start_offset = self.log_start_offset.min(log_end.offset);
+        self.tiered_end = self.tiered_end.min(log_end.offset);
         self.recovery_point = self.recovery_point.min(log_end.offset);
         self.shown_to = log_end.offset;
         self.awaited_recovery_point =
@@ -164,6 +168,10 @@ impl State {
             self.snapshots.add([(offset, bytes)]);
             self.producers.on_snapshot_saved(offset);
         }
+    }
+
+    pub(super) fn local_start_offset(&self) -> Offset {
+        self.log_start_offset.max(self.segments[0].base_offset())
     }
 
     /// See [`super::Log::is_compacted`].

@@ -46,7 +46,11 @@ impl Log {
             let offset = segment.base_offset().max(log_start_offset);
             (offset, largest.map(|largest| largest.timestamp))
         });
-        starts.collect()
+        let mut starts: Vec<_> = starts.collect();
+        if log_start_offset < starts[0].0 {
+            starts.insert(0, (log_start_offset, None));
+        }
+        starts
     }
 
     /// The first record from `start_offset` on with this timestamp or a later one.

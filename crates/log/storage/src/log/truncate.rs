@@ -18,7 +18,7 @@ use super::replay::ProducersLoad;
 use super::saved::{SavedKind, SavedName};
 use super::state::{LogEnd, floor_index};
 use super::writer::Writer;
-use super::{Flushed, Log, LogError, files};
+use super::{Flushed, Log, LogError, TierState, files};
 use crate::disk::{self, DiskErrorKind};
 use crate::leader_epochs::LeaderEpochs;
 use crate::producer_state::{self, ProducerState};
@@ -75,11 +75,13 @@ impl Log {
             Some(name) => self.save_tail(&mut writer, &segments, cut, name).await?,
             None => None,
         };
+        // A tiered log keeps its start, and gets its epochs and producers from the tier again.
+        let start = offset.min(self.log_start_offset());
         match cut {
             Some(end) => self.cut(&mut writer, &mut flushed, end, now_ms).await?,
-            None => self.start_over(&mut writer, &mut flushed, offset, now_ms).await?,
+            None => self.start_over(&mut writer, &mut flushed, start, None, now_ms).await?,
         }
-        Ok((cut.map_or(offset, |end| end.offset), saved))
+        Ok((cut.map_or(start, |end| end.offset), saved))
     }
 
     /// Removes everything; the log starts and ends at `offset` then.
@@ -123,7 +125,7 @@ impl Log {
                 saved => _ = saved?,
             }
         }
-        self.start_over(&mut writer, &mut flushed, offset, now_ms).await
+        self.start_over(&mut writer, &mut flushed, offset, None, now_ms).await
     }
 
     /// Has a log that is about to be truncated to `offset` begin there, or where its first segment
@@ -134,7 +136,8 @@ impl Log {
         let mut state = self.lock();
         let moves = offset < state.log_start_offset;
         if moves {
-            state.log_start_offset = offset.max(state.segments[0].base_offset());
+            state.log_start_offset =
+                offset.max(state.segments[0].base_offset()).min(state.log_start_offset);
         }
         moves
     }
@@ -213,11 +216,13 @@ impl Log {
         Ok(())
     }
 
-    async fn start_over(
+    /// Replaces all segments by an empty one at `offset`. `tier` describes the records before it.
+    pub(super) async fn start_over(
         &self,
         writer: &mut Writer,
         flushed: &mut Flushed,
         offset: Offset,
+        tier: Option<&TierState>,
         now_ms: i64,
     ) -> Result<(), LogError> {
         let (directory, config, segments) = {
@@ -229,6 +234,10 @@ impl Log {
         self.mark_segments_deleted(writer, &removed, now_ms).await?;
         self.remove_snapshots_behind(Offset(-1)).await?;
         self.sync_directory().await?;
+        // Before the segment: after a crash, a log without them would not know that it lacks them.
+        if let Some(tier) = tier {
+            self.save_tier_state(tier, writer, flushed).await?;
+        }
         let disk = self.disk.as_ref();
         let mut created = files::create_segment(disk, &directory, offset, &config, now_ms).await;
         if created.as_ref().is_err_and(|error| error.kind() == DiskErrorKind::NoSpace) {
@@ -247,6 +256,9 @@ impl Log {
             state.awaited_recovery_point = None;
             state.producers = ProducerState::starting_at(offset);
             state.epochs.clear();
+            if let Some(tier) = tier {
+                state.adopt(tier, now_ms);
+            }
             state.epochs.clone()
         };
         self.save_truncated_epochs(&epochs, flushed).await?;

@@ -70,6 +70,12 @@ pub struct ProducerState {
     reloaded_ms: i64,
 }
 
+impl From<ProducerState> for ProducerSnapshot {
+    fn from(state: ProducerState) -> Self {
+        Self { producers: state.producers }
+    }
+}
+
 impl ProducerState {
     /// The state of an empty log that begins at `offset`; also what is left when a log is emptied,
     /// whose snapshots go as well.

@@ -123,6 +123,16 @@ impl ProducerSnapshot {
         Ok(Self { producers })
     }
 
+    /// The content of its file.
+    pub fn to_bytes(&self) -> Vec<u8> {
+        Self::encode(&self.producers)
+    }
+
+    /// The first offset of the earliest open transaction.
+    pub fn first_open_offset(&self) -> Option<Offset> {
+        self.producers.values().filter_map(ProducerEntry::transaction_first_offset).min()
+    }
+
     /// All producers, in the order of their ids.
     pub(crate) fn producers(&self) -> impl Iterator<Item = (ProducerId, &ProducerEntry)> {
         self.producers.iter().map(|(id, entry)| (*id, entry))

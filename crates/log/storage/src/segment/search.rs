@@ -2,14 +2,14 @@
 
 use protocol::compression::Decompressor;
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::records::{INFLATED_BYTES_MAX, StoredBatch};
+use protocol::records::{BatchError, INFLATED_BYTES_MAX, StoredBatch};
 
+use super::Segment;
 use super::damage::Sound;
 use super::offset_index::OffsetEntry;
 use super::progress::Progress;
 use super::scan::{BATCHES_CHUNK_BYTES, BatchAt, HEADERS_CHUNK_BYTES, Scan, ScanError, is_wrapper};
 use super::time_index::TimeEntry;
-use super::{BatchFault, Segment};
 use crate::disk::DiskError;
 
 /// A record by its timestamp.
@@ -273,7 +273,9 @@ impl Segment {
             }
             let bytes = scan.bytes(&batch).await?;
             // A damaged batch is passed over.
-            if let Ok(Some(found)) = find_in_batch(bytes, &batch, timestamp, start_offset) {
+            let found = StoredBatch::parse(bytes, batch.base_offset().0)
+                .and_then(|batch| find_in_batch(&batch, timestamp, start_offset));
+            if let Ok(Some(found)) = found {
                 return Ok(Some(found));
             }
         }
@@ -281,13 +283,15 @@ impl Segment {
     }
 }
 
-fn find_in_batch(
-    bytes: &[u8],
-    at: &BatchAt,
+/// The first record of a batch, from `start_offset` on, with this timestamp or a later one.
+///
+/// # Errors
+/// When the batch is corrupt.
+pub fn find_in_batch(
+    batch: &StoredBatch<'_>,
     timestamp: i64,
     start_offset: Offset,
-) -> Result<Option<TimestampOffset>, BatchFault> {
-    let batch = StoredBatch::parse(bytes, at.base_offset().0)?;
+) -> Result<Option<TimestampOffset>, BatchError> {
     batch.check_crc()?;
     let header = batch.header();
     let found = |timestamp, offset| {

@@ -31,6 +31,8 @@
 //!   least a batch. Kafka sends as much as fits, which keeps no quota below a megabyte a second.
 //! - A fetch with the replica id -2 is a consumer's, as in Kafka. Brokers send it for repairs, so
 //!   ClusterAction authorises it too.
+//! - Remote records (KIP-405) count once they are downloaded, so they delay no local ones. A fetch
+//!   that has only such partitions waits for at least `remote.fetch.max.wait.ms`.
 //! - The fields for the metadata quorum (cluster id, directory id, high watermark) are not read.
 
 #[path = "01_fetch/message_sets.rs"]
@@ -131,13 +133,17 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     drop(call.frame);
     let mut round = Round::default();
     fetch.read_new(&mut round, Visit::First).await;
+    if !round.parts.is_empty() && round.parts.iter().all(|part| part.pending.is_some()) {
+        let wait_ms = fetch.broker.config.current().config().tiering.fetch_wait_ms;
+        fetch.deadline_ms = fetch.deadline_ms.max(now_ms.saturating_add(wait_ms));
+    }
     if let Some(format) = format {
         return Ok(later(async move {
             let round = fetch.messages(round, format).await;
             fetch.answer(round)
         }));
     }
-    if asked.wait_ms == 0 || fetch.is_enough(&round) {
+    if fetch.deadline_ms == now_ms || fetch.is_enough(&round) {
         return Ok(Handled::Done(fetch.answer(round)?));
     }
     Ok(later(async move {

@@ -13,9 +13,8 @@
 //!   OFFSET_NOT_AVAILABLE and get LEADER_NOT_AVAILABLE.
 //! - A partition that is named twice is INVALID_REQUEST, once; topics without partitions are left
 //!   out of the answer.
-//! - The timeout of version 10 is for remote look-ups, of which there are none yet.
-//!
-//! Missing: tiered storage: no topic is tiered, which is what -5 and -6 answer.
+//! - Look-ups in remote storage run concurrently, and end with the timeout of version 10 or with
+//!   `remote.list.offsets.request.timeout.ms`, whichever is shorter.
 
 #[cfg(test)]
 #[path = "02_list_offsets/tests.rs"]
@@ -26,6 +25,7 @@ use crate::api::{Call, Unanswerable};
 use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::partitions::{FoundOffset, LocalPartition, OffsetLookup, OffsetQuery};
+use futures_util::future::join_all;
 use metadata::image::MetadataImage;
 use net::server::Handled;
 use protocol::ErrorCode;
@@ -37,7 +37,9 @@ use protocol::generated::{ListOffsetsRequest, ListOffsetsResponse};
 use protocol::ids::LeaderEpoch;
 use replica::Isolation;
 use std::sync::Arc;
+use std::time::Duration;
 use storage::directories::TopicIdPartition;
+use tokio::time::timeout;
 
 const FIRST_WITH_TIMESTAMPS: i16 = 1;
 const FIRST_WITH_EPOCHS: i16 = 4;
@@ -54,6 +56,15 @@ struct Lookups<'a> {
     isolation: Option<Isolation>,
     /// Those named more than once.
     duplicates: SeenPartitions<'a>,
+    /// That of the request, for look-ups in remote storage.
+    timeout: Duration,
+}
+
+/// A look-up that may wait for remote storage, and the place of its result in the response.
+struct Deferred {
+    place: (usize, usize),
+    partition: Arc<LocalPartition>,
+    lookup: OffsetLookup,
 }
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
@@ -69,16 +80,23 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
             _ => None,
         },
         duplicates: duplicates_of(&request.topics),
+        timeout: match u64::try_from(request.timeout_ms) {
+            Ok(ms @ 1..) => Duration::from_millis(ms),
+            _ => Duration::MAX,
+        },
     };
     let is_known = matches!(request.isolation_level, READ_UNCOMMITTED | READ_COMMITTED);
     if !is_known && request.topics.iter().any(|topic| lookups.may_describe(topic)) {
         return lookups.error_response(&request.topics, ErrorCode::UNKNOWN_SERVER_ERROR);
     }
     let mut topics = Vec::with_capacity(request.topics.len());
-    let mut seen = SeenPartitions::default();
+    let (mut seen, mut deferred) = (SeenPartitions::default(), Vec::new());
     for topic in &request.topics {
-        let answered = lookups.topic(topic, &mut seen).await;
+        let answered = lookups.topic(topic, &mut seen, topics.len(), &mut deferred).await;
         topics.extend(Some(answered).filter(|answered| !answered.partitions.is_empty()));
+    }
+    if !deferred.is_empty() {
+        Box::pin(lookups.complete(&deferred, &mut topics)).await;
     }
     call.answer(&ListOffsetsResponse { throttle_time_ms: call.throttle_time_ms(), topics })
 }
@@ -113,6 +131,8 @@ impl Lookups<'_> {
         &self,
         asked: &'m ListOffsetsTopic<'_>,
         seen: &mut SeenPartitions<'m>,
+        place: usize,
+        deferred: &mut Vec<Deferred>,
     ) -> ListOffsetsTopicResponse<'m> {
         let may_describe = self.may_describe(asked);
         let mut partitions = Vec::with_capacity(asked.partitions.len());
@@ -126,9 +146,34 @@ impl Lookups<'_> {
             } else {
                 Err(ErrorCode::TOPIC_AUTHORIZATION_FAILED)
             };
-            partitions.push(self.look_up(partition, lookup).await);
+            partitions.push(match lookup {
+                Ok((local, lookup))
+                    if self.call.context.api_version >= FIRST_WITH_TIMESTAMPS
+                        && local.may_need_tier(lookup.query) =>
+                {
+                    deferred.push(Deferred {
+                        place: (place, partitions.len()),
+                        partition: local,
+                        lookup,
+                    });
+                    self.response(partition.partition_index, Ok(None))
+                }
+                lookup => self.look_up(partition, lookup).await,
+            });
         }
         ListOffsetsTopicResponse { name: (&*asked.name).into(), partitions }
+    }
+
+    async fn complete(&self, deferred: &[Deferred], topics: &mut [ListOffsetsTopicResponse<'_>]) {
+        let mut lookups = Vec::new();
+        for Deferred { partition, lookup, .. } in deferred {
+            lookups.push(timeout(self.timeout, partition.look_up_offset(lookup)));
+        }
+        for (Deferred { place, .. }, found) in deferred.iter().zip(join_all(lookups).await) {
+            let response = &mut topics[place.0].partitions[place.1];
+            let found = found.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
+            *response = self.response(response.partition_index, found);
+        }
     }
 
     fn may_describe(&self, asked: &ListOffsetsTopic<'_>) -> bool {

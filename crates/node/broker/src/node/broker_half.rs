@@ -19,6 +19,7 @@ pub(super) struct BrokerHalf {
     pub(super) reporter: LogReporter,
     pub(super) upkeep: BackgroundTasks,
     pub(super) scrubbing: BackgroundTasks,
+    pub(super) tiering: Option<BackgroundTasks>,
     pub(super) broker: Arc<Broker>,
 }
 
@@ -28,6 +29,7 @@ pub(super) struct Drained {
     mover: BackgroundTasks,
     upkeep: BackgroundTasks,
     scrubbing: BackgroundTasks,
+    tiering: Option<BackgroundTasks>,
     partitions: Arc<Partitions>,
 }
 
@@ -42,8 +44,8 @@ impl BrokerHalf {
             server.drain(max_wait).await;
         }
         let partitions = Arc::clone(&self.broker.partitions);
-        let Self { replication, mover, upkeep, scrubbing, .. } = self;
-        Drained { replication, mover, upkeep, scrubbing, partitions }
+        let Self { replication, mover, upkeep, scrubbing, tiering, .. } = self;
+        Drained { replication, mover, upkeep, scrubbing, tiering, partitions }
     }
 }
 
@@ -51,6 +53,9 @@ impl Drained {
     /// Closes the logs, to which nothing is appended any more.
     pub(super) async fn close(self) {
         self.scrubbing.end().await;
+        if let Some(tiering) = self.tiering {
+            tiering.end().await;
+        }
         self.replication.end().await;
         self.mover.end().await;
         self.upkeep.end().await;

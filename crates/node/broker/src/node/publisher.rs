@@ -110,6 +110,9 @@ impl MetadataPublisher for BrokerPublisher {
             for failed in &applied.failures {
                 error!(partition = ?failed.id, "apply metadata: {}", failed.error);
             }
+            if !delta.topics.is_empty() || !delta.configs.is_empty() {
+                self.partitions.wake_tier();
+            }
             let version = self.metadata.applied_end();
             self.groups.configure(&config.config().groups.consumer);
             self.groups.apply(&applied, delta, image, &self.partitions, version);

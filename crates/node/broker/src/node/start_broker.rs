@@ -33,6 +33,7 @@ use crate::producers::producer_ids::ProducerIds;
 use crate::producers::transaction_markers::MarkerWrites;
 use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
+use crate::remote_log::{RemoteLog, RemoteLogParts};
 use crate::replication::{Replication, ReplicationParts};
 use crate::shares::Shares;
 use crate::telemetry::BrokerState;
@@ -91,6 +92,7 @@ impl Starting {
         let first = self.own_registration(&lifecycle, metadata_log).await?;
         let logs = self.load(claimed, first.image()).await?;
         let partitions = self.start_partitions(logs);
+        let tiering = self.start_tiering(&partitions, controller);
         let (groups, transactions, shares) = self.coordinators();
         let quotas = self.replication_quotas();
         let replication = self.start_replication(&partitions, controller, &quotas);
@@ -145,6 +147,7 @@ impl Starting {
             reporter,
             upkeep,
             scrubbing,
+            tiering,
             broker,
         };
         Ok((half, follower, watch))
@@ -350,6 +353,30 @@ impl Starting {
         controller: &ControllerChannel,
     ) -> BackgroundTasks {
         start_scrubbing(partitions, self.config.logs.scrub, self.peers("repair"), controller)
+    }
+
+    fn start_tiering(
+        &self,
+        partitions: &Arc<Partitions>,
+        controller: &ControllerChannel,
+    ) -> Option<BackgroundTasks> {
+        let creation =
+            AutoTopicCreation::new((&*self.config).into(), controller.clone(), &self.metadata);
+        let (remote_log, tasks) = RemoteLog::start(RemoteLogParts {
+            store: self.environment.objects.clone()?,
+            store_config: self.config.remote_store.clone()?,
+            environment: self.environment.clone(),
+            config: Arc::clone(&self.effective),
+            metadata: Arc::clone(&self.metadata),
+            partitions: Arc::clone(partitions),
+            controller: controller.clone(),
+            creation,
+            peers: self.peers("remote-log"),
+        });
+        if self.config.metrics.listener.is_some() {
+            self.telemetry.add_source(remote_log);
+        }
+        Some(tasks)
     }
 
     fn peers(&self, purpose: &str) -> BrokerPeers {

@@ -43,7 +43,7 @@ pub(crate) struct LastCleaning {
 
 /// Spreads work over time.
 #[derive(Debug, Default)]
-pub(super) struct Throttle {
+pub(crate) struct Throttle {
     /// When the work that was done so far would be done at the rate allowed, in milliseconds.
     done_ms: f64,
 }
@@ -276,7 +276,7 @@ impl Pace for Worker {
 
 impl Throttle {
     /// Notes work; returns how long to wait before the next, in milliseconds.
-    pub(super) fn note(&mut self, bytes: u64, bytes_per_second_max: f64, now_ms: u64) -> u64 {
+    pub(crate) fn note(&mut self, bytes: u64, bytes_per_second_max: f64, now_ms: u64) -> u64 {
         let now_ms = now_ms as f64;
         let takes_ms = bytes as f64 * 1000.0 / bytes_per_second_max;
         // A rate that is no rate: as slow as can be.

@@ -9,7 +9,7 @@
 use std::sync::atomic::Ordering;
 
 use protocol::ErrorCode;
-use protocol::ids::LeaderEpoch;
+use protocol::ids::{BrokerId, LeaderEpoch};
 use protocol::time::Now;
 use replica::{
     ImpossibleBatch, LeaderAnswer, LeaderOffsets, Membership, NextFetch, plausible_records,
@@ -32,6 +32,8 @@ pub(crate) enum FollowerStep {
     /// Ask for the leader's offsets in this epoch, and pass them to
     /// [`LocalPartition::take_leader_offsets`].
     AskLeaderOffsets(LeaderEpoch),
+    /// Call [`LocalPartition::continue_after_tier`] with this leader and epoch.
+    ReadTier(BrokerId, LeaderEpoch),
 }
 
 impl LocalPartition {
@@ -113,6 +115,34 @@ impl LocalPartition {
             state.carry_out(effects)
         });
         self.follow(effects, &[]).await
+    }
+
+    /// Skips the records that the leader has only in remote storage. Driven to its end.
+    pub(crate) async fn continue_after_tier(
+        &self,
+        leader: BrokerId,
+        epoch: LeaderEpoch,
+    ) -> FollowerStep {
+        let found = match self.tier() {
+            Ok(tier) => tier.follower_state(self, leader, epoch).await,
+            Err(_) => None,
+        };
+        let _lifecycle = self.lifecycle.write().await;
+        let end = found.as_ref().map(|tier| tier.offsets.end);
+        let starts_over =
+            self.with_core(|state, context| state.core.on_tier_read(context, epoch, end));
+        let step = match found.filter(|_| starts_over) {
+            Some(tier) => match self.start_after_tier(&tier).await {
+                Ok(()) => FollowerStep::GoOn,
+                Err(error) => {
+                    self.on_log_error(&error);
+                    FollowerStep::Failed(error.into())
+                }
+            },
+            None => FollowerStep::BackOff,
+        };
+        self.resume_deferred_fetch();
+        step
     }
 
     async fn follow(&self, effects: Vec<LogEffect>, records: &[u8]) -> FollowerStep {

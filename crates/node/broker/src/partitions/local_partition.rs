@@ -346,6 +346,7 @@ impl State {
                 Effect::AskLeaderOffsets { epoch, .. } => {
                     left.push(LogEffect::AskLeaderOffsets(epoch));
                 }
+                Effect::ReadTier { leader, epoch } => left.push(LogEffect::ReadTier(leader, epoch)),
                 Effect::BackOff => left.push(LogEffect::BackOff),
             }
         }

@@ -11,9 +11,9 @@
 
 use std::collections::VecDeque;
 
-use protocol::ids::{LeaderEpoch, Offset};
+use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use replica::Saving;
-use storage::log::{AppendError, LogError};
+use storage::log::{AppendError, LogError, TierState};
 
 use super::LocalPartition;
 use super::following::FollowerStep;
@@ -36,6 +36,7 @@ pub(super) enum LogEffect {
     /// Have the partition fetched from its leader, or not any more.
     TellFetchers,
     AskLeaderOffsets(LeaderEpoch),
+    ReadTier(BrokerId, LeaderEpoch),
     BackOff,
 }
 
@@ -95,10 +96,24 @@ impl LocalPartition {
                 }
                 LogEffect::TellFetchers => self.tell_fetchers(),
                 LogEffect::AskLeaderOffsets(epoch) => step = FollowerStep::AskLeaderOffsets(epoch),
+                LogEffect::ReadTier(leader, epoch) => step = FollowerStep::ReadTier(leader, epoch),
                 LogEffect::BackOff => step = FollowerStep::BackOff,
             }
         }
         Ok(step)
+    }
+
+    /// Replaces the log by an empty one that continues after the remote records.
+    pub(super) async fn start_after_tier(&self, tier: &TierState) -> Result<(), LogError> {
+        let durable = self.log().recovery_point();
+        let started = async {
+            self.add_to_inventory().await.map_err(LogError::Disk)?;
+            self.log().start_after_tier(tier, self.shared.wall_ms()).await
+        };
+        let started = started.await;
+        self.save_log_start().await;
+        self.on_truncated(durable).await;
+        started
     }
 
     async fn append_fetched(&self, fetched: &[u8]) -> Result<(), AppendError> {

@@ -52,6 +52,7 @@ mod stalls;
 mod status;
 mod strays;
 mod table;
+mod tiering;
 mod upkeep;
 mod wait;
 
@@ -60,7 +61,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 
 use protocol::ErrorCode;
 use replica::{LogIntegrity, OfflineReason};
@@ -70,7 +71,7 @@ use tokio::task::AbortHandle;
 
 pub(crate) use append::{Ack, PendingAck, ProduceAppend, ProduceFailure};
 pub(crate) use apply::{AppliedReplicas, ElectedReplica};
-pub(crate) use compaction::Compaction;
+pub(crate) use compaction::{Compaction, Throttle};
 pub(crate) use following::FollowerStep;
 pub(crate) use gauges::CompactionGauges;
 pub(crate) use isr_changes::IsrChange;
@@ -83,6 +84,7 @@ pub(crate) use produce_window::Room;
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
 pub(crate) use scrubbing::start_scrubbing;
 pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
+pub(crate) use tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};
 pub(crate) use upkeep::{UpkeepReport, UpkeepSettings, start_upkeep};
 pub(crate) use wait::{PartitionFetch, RecordsListener, RecordsWait};
 
@@ -129,6 +131,7 @@ impl Partitions {
             moves: Moves::default(),
             stalls: watch::Sender::default(),
             abdicated: Mutex::default(),
+            tier: OnceLock::new(),
         });
         let secret = shared.parts.environment.random.uuid();
         let compaction = Compaction::new(&shared.parts.logs, *secret.as_bytes());

@@ -1,7 +1,6 @@
 //! Look-ups of offsets: what ListOffsets and OffsetForLeaderEpoch ask for.
 //!
-//! Not the job of this module: requests, and which versions may ask for what. Nothing is tiered
-//! yet: the local log is all of the log.
+//! Not the job of this module: requests, and which versions may ask for what.
 
 use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
@@ -74,10 +73,70 @@ impl LocalPartition {
         &self,
         lookup: &OffsetLookup,
     ) -> Result<Option<FoundOffset>, ErrorCode> {
+        if self.may_need_tier(lookup.query) {
+            return Box::pin(self.look_up_with_tier(lookup)).await;
+        }
+        self.look_up_locally(lookup).await
+    }
+
+    /// Whether a look-up may wait for remote storage.
+    pub(crate) fn may_need_tier(&self, query: OffsetQuery) -> bool {
+        match query {
+            OffsetQuery::Latest | OffsetQuery::Earliest | OffsetQuery::EarliestLocal => false,
+            _ => self.is_tiered(),
+        }
+    }
+
+    /// Holds no lock while it waits for remote storage.
+    async fn look_up_with_tier(
+        &self,
+        lookup: &OffsetLookup,
+    ) -> Result<Option<FoundOffset>, ErrorCode> {
+        // First, so that a segment which leaves the disk meanwhile is searched twice, not never.
+        let local = self.look_up_locally(lookup).await?;
+        let timestamp = match lookup.query {
+            OffsetQuery::Timestamp(timestamp) => Some(timestamp),
+            OffsetQuery::MaxTimestamp => None,
+            _ => return self.tiered_offset(lookup).await,
+        };
+        if self.log().log_start_offset() == self.log().local_start_offset() {
+            return Ok(local);
+        }
+        let remote = self.tier()?.find_timestamp(self, timestamp).await?;
+        let local_max = local.and_then(|found| found.timestamp).filter(|_| timestamp.is_none());
+        match remote.filter(|found| Some(found.timestamp) >= local_max) {
+            Some(found) => self.by_timestamp(lookup, Ok(Some(found))),
+            None => Ok(local),
+        }
+    }
+
+    async fn tiered_offset(&self, lookup: &OffsetLookup) -> Result<Option<FoundOffset>, ErrorCode> {
+        let end = self.tier()?.tiered_end(self).await?;
+        let offset = match lookup.query {
+            OffsetQuery::LatestTiered => {
+                Some(end.plus(-1)).filter(|it| *it >= self.log().log_start_offset())
+            }
+            _ => Some(end),
+        };
+        let offset = self.with_core(|state, context| {
+            let (current, isolation) = (lookup.current_leader_epoch, lookup.isolation);
+            state.core.offset_for_timestamp(context, current, isolation, offset)
+        })?;
+        Ok(offset.map(|offset| self.found_at(offset)))
+    }
+
+    async fn look_up_locally(
+        &self,
+        lookup: &OffsetLookup,
+    ) -> Result<Option<FoundOffset>, ErrorCode> {
         let _lifecycle = self.enter().await?;
         match lookup.query {
             OffsetQuery::Latest => self.latest(lookup).map(Some),
-            OffsetQuery::Earliest | OffsetQuery::EarliestLocal => self.earliest(lookup).map(Some),
+            OffsetQuery::Earliest => self.earliest(lookup).map(Some),
+            OffsetQuery::EarliestLocal => {
+                self.earliest(lookup)?;
+                Ok(Some(self.found_at(self.log().local_start_offset())))
+            }
             OffsetQuery::LatestTiered | OffsetQuery::EarliestPendingUpload => {
                 // As an untiered topic answers in Kafka; only the right to ask is looked at.
                 self.earliest(lookup)?;
@@ -159,7 +218,11 @@ impl LocalPartition {
         let current = lookup.current_leader_epoch;
         let offset =
             self.with_core(|state, context| state.core.earliest_offset(context, current))?;
-        Ok(FoundOffset { timestamp: None, offset, leader_epoch: self.log().epoch_at(offset) })
+        Ok(self.found_at(offset))
+    }
+
+    fn found_at(&self, offset: Offset) -> FoundOffset {
+        FoundOffset { timestamp: None, offset, leader_epoch: self.log().epoch_at(offset) }
     }
 
     fn by_timestamp(

@@ -3,6 +3,8 @@
 //! Not the job of this module: moving the bytes, counting them over a request's partitions, and
 //! waiting for more: see `wait`.
 
+use std::sync::Arc;
+
 use net::file_slice::FileSlice;
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, Offset};
@@ -10,7 +12,7 @@ use replica::{ClientRead, EpochEnd, FollowerFetch, Isolation, Read, ReadBounds, 
 use storage::log::{LogError, ReadOutcome, ReadRequest};
 use storage::transaction_index::AbortedTransaction;
 
-use super::LocalPartition;
+use super::{Download, LocalPartition, RemoteRead, Unavailable};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct ReadLimits {
@@ -46,6 +48,10 @@ pub(crate) enum Found {
     Nothing,
     /// The reader's log parts from this one no later than here (KIP-595).
     Diverging(EpochEnd),
+    /// A client's records are in remote storage; it reads again after this download.
+    Pending(Arc<Download>),
+    /// A follower's records are only in remote storage.
+    MovedToTier,
 }
 
 impl LocalPartition {
@@ -128,15 +134,32 @@ impl LocalPartition {
                 return Ok(PartitionRead { bounds, found: Found::Diverging(end), aborted: None });
             }
         };
-        let request = ReadRequest {
+        let mut request = ReadRequest {
             fetch_offset,
             size_max: limits.size_max,
             upper_bound,
             at_least_one_batch: limits.at_least_one_batch,
         };
-        let outcome = self.read_errors.read(&request).await;
+        let mut outcome = self.read_errors.read(&request).await;
         let isolation = client.map(|client| client.isolation);
         let mut aborted = (isolation == Some(Isolation::ReadCommitted)).then(Vec::new);
+        while let (Ok(ReadOutcome::Remote), Some(_)) = (&outcome, client) {
+            let found = match self.tier()?.read(self, request, aborted.is_some()).await {
+                Ok(RemoteRead::Records { slice, first_batch_size, aborted: remote }) => {
+                    aborted = aborted.and(Some(remote));
+                    Found::Records { slice, first_batch_size, continues_elsewhere: true }
+                }
+                Ok(RemoteRead::Gap(end)) => {
+                    request.fetch_offset = end;
+                    outcome = Box::pin(self.read_errors.read(&request)).await;
+                    continue;
+                }
+                Ok(RemoteRead::AtEnd) => Found::Nothing,
+                Err(Unavailable::Pending(download)) => Found::Pending(download),
+                Err(Unavailable::Failed(error)) => return Err(error),
+            };
+            return Ok(PartitionRead { bounds, found, aborted });
+        }
         let found = match outcome.map_err(|error: LogError| self.on_log_error(&error))? {
             ReadOutcome::Slice(slice) => {
                 self.note_read(fetch_offset, &slice, client.is_some_and(|it| !it.is_repair));
@@ -155,6 +178,7 @@ impl LocalPartition {
                 }
             }
             ReadOutcome::AtEnd => Found::Nothing,
+            ReadOutcome::Remote => Found::MovedToTier,
             // Retention came in between.
             ReadOutcome::OutOfRange { .. } => return Err(ErrorCode::OFFSET_OUT_OF_RANGE),
         };

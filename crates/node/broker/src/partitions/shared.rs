@@ -5,7 +5,7 @@
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicI64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
@@ -21,6 +21,7 @@ use super::mailbox::Mailbox;
 use super::moves::Moves;
 use super::scrubbing::Suspects;
 use super::stalls::DiskActivity;
+use super::tiering::RemoteTier;
 use crate::effective_config::TopicConfigs;
 use crate::environment::Environment;
 use crate::metadata_cache::MetadataCache;
@@ -89,6 +90,8 @@ pub(super) struct PartitionsShared {
     pub(super) stalls: watch::Sender<Duration>,
     /// The last leadership that was given up because of a hanging disk.
     pub(super) abdicated: Mutex<Option<(TopicIdPartition, LeaderEpoch)>>,
+    /// Unset without tiered storage; none once that has been reported.
+    pub(super) tier: OnceLock<Option<Weak<dyn RemoteTier>>>,
 }
 
 impl PartitionsShared {
@@ -124,6 +127,10 @@ pub(super) struct LogAtNow<'a> {
 impl LogView for LogAtNow<'_> {
     fn log_start_offset(&self) -> Offset {
         self.log.log_start_offset()
+    }
+
+    fn local_start_offset(&self) -> Offset {
+        self.log.local_start_offset()
     }
 
     fn log_end_offset(&self) -> Offset {

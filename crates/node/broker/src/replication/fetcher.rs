@@ -136,6 +136,8 @@ pub(super) struct Fetcher {
     writes: WaitingWrites,
     /// Partitions that need the leader's offsets in a leader epoch.
     out_of_range: Vec<(Written, LeaderEpoch)>,
+    /// The partitions whose next records the leader has only in remote storage.
+    moved_to_tier: Vec<(Written, BrokerId, LeaderEpoch)>,
     session: FetchSession,
     peer: CurrentPeer,
     failure_count: u32,
@@ -231,6 +233,7 @@ impl Fetcher {
             catching_up: CatchingUp::default(),
             writes: WaitingWrites::default(),
             out_of_range: Vec::new(),
+            moved_to_tier: Vec::new(),
             session: FetchSession::default(),
             failure_count: 0,
             has_given_up: false,
@@ -249,6 +252,7 @@ impl Fetcher {
         loop {
             self.collect_writes().await;
             self.resolve_out_of_range().await;
+            self.continue_after_tier().await;
             self.take_in();
             let next_turn = self.take_turns();
             let quota_free = self.hold_back();
@@ -460,6 +464,9 @@ impl Fetcher {
                 self.rest(id, followed);
             }
             &FollowerStep::AskLeaderOffsets(epoch) => self.out_of_range.push((written, epoch)),
+            &FollowerStep::ReadTier(leader, epoch) => {
+                self.moved_to_tier.push((written, leader, epoch))
+            }
         }
     }
 

@@ -169,6 +169,10 @@ impl LedShare {
         if fetch_offset >= readable_end {
             return read.wait_beyond(partition, fetch_offset, Polled::AtEnd);
         }
+        if let Found::Pending(download) = &found.found {
+            download.subscribe(read.listener, read.place);
+            return Ok(Polled::Waiting(None));
+        }
         let wait = || read.wait_beyond(partition, readable_end, |it| Polled::Waiting(Some(it)));
         let Found::Records { slice, first_batch_size, continues_elsewhere } = found.found else {
             return wait();

@@ -283,6 +283,45 @@ families! {
     GROUP_LOAD_TIME_MAX, Gauge, "kafka_server_group_coordinator_metrics_partition_load_time_max",
         "Maximum time to load a partition of __consumer_offsets, in milliseconds.";
 
+    REMOTE_COPY_REQUESTS, Counter, "kafka_server_brokertopicmetrics_remotecopyrequests_total",
+        "Attempts to copy a segment to remote storage.";
+    REMOTE_COPY_ERRORS, Counter, "kafka_server_brokertopicmetrics_remotecopyerrors_total",
+        "Failed attempts to copy a segment.";
+    REMOTE_COPY_BYTES, Counter, "kafka_server_brokertopicmetrics_remotecopybytes_total",
+        "Bytes of the copied segments, before any compression.";
+    REMOTE_FETCH_REQUESTS, Counter, "kafka_server_brokertopicmetrics_remotefetchrequests_total",
+        "Downloads of records or indexes from remote storage.";
+    REMOTE_FETCH_ERRORS, Counter, "kafka_server_brokertopicmetrics_remotefetcherrors_total",
+        "Failed downloads.";
+    REMOTE_FETCH_BYTES, Counter, "kafka_server_brokertopicmetrics_remotefetchbytes_total",
+        "Downloaded bytes. Reads from the cache do not count.";
+    REMOTE_DELETE_REQUESTS, Counter, "kafka_server_brokertopicmetrics_remotedeleterequests_total",
+        "Attempts to delete remote segments, up to 200 at a time.";
+    REMOTE_DELETE_ERRORS, Counter, "kafka_server_brokertopicmetrics_remotedeleteerrors_total",
+        "Failed attempts to delete remote segments.";
+    REMOTE_STATE_REQUESTS, Counter,
+        "kafka_server_brokertopicmetrics_buildremotelogauxstaterequests_total",
+        "Attempts to build a follower's state from remote storage.";
+    REMOTE_STATE_ERRORS, Counter,
+        "kafka_server_brokertopicmetrics_buildremotelogauxstateerrors_total",
+        "Failed attempts to build a follower's state.";
+    REMOTE_SIZE_BYTES, Gauge, "kafka_server_brokertopicmetrics_remotelogsizebytes",
+        "Bytes in remote storage of the led partitions, before any compression.";
+    REMOTE_SEGMENTS, Gauge, "kafka_server_brokertopicmetrics_remotelogmetadatacount",
+        "Remote segments of the led partitions.";
+    REMOTE_COPY_LAG_BYTES, Gauge, "kafka_server_brokertopicmetrics_remotecopylagbytes",
+        "Bytes in closed segments that are not copied yet.";
+    REMOTE_COPY_LAG_SEGMENTS, Gauge, "kafka_server_brokertopicmetrics_remotecopylagsegments",
+        "Closed segments that are not copied yet.";
+    REMOTE_DELETE_LAG_BYTES, Gauge, "kafka_server_brokertopicmetrics_remotedeletelagbytes",
+        "Bytes in remote segments that are due to be deleted.";
+    REMOTE_DELETE_LAG_SEGMENTS, Gauge, "kafka_server_brokertopicmetrics_remotedeletelagsegments",
+        "Remote segments that are due to be deleted.";
+    REMOTE_READER_QUEUE, Gauge,
+        "kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize",
+        "Downloads that wait for one of remote.log.reader.threads.";
+    REMOTE_CACHE_BYTES, Gauge, "klamm_remote_cache_bytes",
+        "The part of the cache of remote records that is in use.";
     SHARE_SESSIONS, Gauge, "kafka_server_sharesessioncache_sharesessionscount",
         "Share sessions.";
     SHARE_SESSION_PARTITIONS, Gauge, "kafka_server_sharesessioncache_sharepartitionscount",

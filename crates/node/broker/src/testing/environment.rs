@@ -50,5 +50,6 @@ pub(crate) fn environment(
         loggers: Arc::new(NoLoggers),
         findings: Findings::default(),
         schemas: None,
+        objects: None,
     }
 }

@@ -87,6 +87,7 @@ impl TestNode {
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
             schemas: None,
+            objects: None,
         };
         let records = bootstrap_records(&default_levels(MetadataVersion::LATEST));
         let options = FormatOptions {

@@ -20,6 +20,9 @@ pub(super) const KLAMM_KEYS: &[ConfigKey] = keys! {
     "klamm.quorum.anonymous.voters", Boolean, Is("false"), Any, ReadOnly, Used,
         "Whether a controller with allow.everyone.if.no.acl.found accepts anyone's Raft requests \
          until it has loaded the ACLs. Otherwise the voters must be super users.";
+    "klamm.remote.storage.url", Text, Null, NotEmpty, ReadOnly, Used,
+        "Store for tiered storage: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX \
+         or file:///DIRECTORY, with the parameters region, endpoint, account, sse and kms-key.";
     "klamm.unclean.recovery.timeout.ms", Long, Is("300000"), AtLeast(0), ReadOnly, Used,
         "How long the controller waits for brokers that are down before it elects the most \
          complete of the other replicas, when no replica is known to have all committed records.";

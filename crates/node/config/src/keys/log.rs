@@ -45,9 +45,9 @@ pub(super) const LOG_KEYS: &[ConfigKey] = keys! {
     #[internal]
     "log.initial.task.delay.ms", Long, Is("30000"), AtLeast(0), ReadOnly, Used,
         "Delay after startup before retention and checkpointing begin.";
-    "log.local.retention.bytes", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
+    "log.local.retention.bytes", Long, Is("-2"), AtLeast(-2), ClusterWide, Used,
         "Maximum size of a tiered log on local disk; -2 means log.retention.bytes.";
-    "log.local.retention.ms", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
+    "log.local.retention.ms", Long, Is("-2"), AtLeast(-2), ClusterWide, Used,
         "Retention time of a tiered log on local disk; -2 means log.retention.ms.";
     "log.message.timestamp.after.max.ms", Long, Is("3600000"), AtLeast(0), ClusterWide, Used,
         "Maximum time by which a record's timestamp may be ahead of the broker's clock. Default \

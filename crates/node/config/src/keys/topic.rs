@@ -52,9 +52,9 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
     "leader.replication.throttled.replicas", List, Is(""), ThrottledReplicas, ClusterWide, Used,
         "Replicas, as partition:broker, that are throttled on the leader side. An asterisk means \
          all.";
-    "local.retention.bytes", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
+    "local.retention.bytes", Long, Is("-2"), AtLeast(-2), ClusterWide, Used,
         "Maximum size of a tiered log on local disk; -2 means retention.bytes.";
-    "local.retention.ms", Long, Is("-2"), AtLeast(-2), ClusterWide, NotYet,
+    "local.retention.ms", Long, Is("-2"), AtLeast(-2), ClusterWide, Used,
         "Retention time of a tiered log on local disk; -2 means retention.ms.";
     "max.compaction.lag.ms", Long, Is("9223372036854775807"), AtLeast(1), ClusterWide, Used,
         "Maximum time for which a record remains uncompacted.";
@@ -81,16 +81,16 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
          visible to consumers.";
     "preallocate", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether new segment files are preallocated on disk.";
-    "remote.copy.lag.bytes", Long, Is("-1"), AtLeast(-1), ClusterWide, NotYet,
+    "remote.copy.lag.bytes", Long, Is("-1"), AtLeast(-1), ClusterWide, Used,
         "Bytes written after a segment before it is copied to remote storage; -1 means \
          local.retention.bytes.";
-    "remote.copy.lag.ms", Long, Is("0"), AtLeast(-1), ClusterWide, NotYet,
+    "remote.copy.lag.ms", Long, Is("0"), AtLeast(-1), ClusterWide, Used,
         "Age at which a segment is copied to remote storage; -1 means local.retention.ms.";
-    "remote.log.copy.disable", Boolean, Is("false"), Any, ClusterWide, NotYet,
+    "remote.log.copy.disable", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether the topic's remote storage is read-only.";
-    "remote.log.delete.on.disable", Boolean, Is("false"), Any, ClusterWide, NotYet,
+    "remote.log.delete.on.disable", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether remote segments are deleted when tiered storage is disabled.";
-    "remote.storage.enable", Boolean, Is("false"), Any, ClusterWide, Refused,
+    "remote.storage.enable", Boolean, Is("false"), Any, ClusterWide, Used,
         "Whether the topic uses tiered storage.";
     "retention.bytes", Long, Is("-1"), Any, ClusterWide, Used,
         "Size of a partition above which its oldest segments are deleted; -1 means no limit.";

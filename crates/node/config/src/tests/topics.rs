@@ -56,6 +56,7 @@ fn the_keys_of_the_node_stand_in_for_those_of_topics() {
         log_append_time: true,
         timestamp_before_max_ms: 10,
         timestamp_after_max_ms: 11,
+        tier: None,
     };
     assert_eq!(topic.log, expected);
     assert_eq!(topic.min_insync_replicas, 2);

@@ -20,6 +20,7 @@ use crate::record::VersionedRecord;
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// Allows elections of replicas that are not in sync.
 pub const UNCLEAN_LEADER_ELECTION_ENABLE: &str = "unclean.leader.election.enable";
+const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
 const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 /// Leading zeros would otherwise make a valid id of any length, which each record repeats.
 const NODE_ID_SIZE_MAX: usize = 20;
@@ -145,6 +146,7 @@ impl Controller<'_> {
             values.retain(|name, _| named.contains(name));
         }
         self.rules.check(resource, &values)?;
+        self.check_tier_is_kept(resource, &values)?;
         // Each record copies the resource name, so they are built only for validated keys.
         let records = changes.into_iter().map(|(name, value)| ConfigRecord {
             resource_type: resource.kind.0,
@@ -215,6 +217,29 @@ impl Controller<'_> {
         let default = || self.rules.default_value(resource.kind, name);
         let list = old.cloned().or_else(default).unwrap_or_default();
         Ok(Some(change_list(&list, update.value.as_deref().unwrap_or_default())))
+    }
+
+    /// Disabling tiered storage deletes the remote records, so it needs consent.
+    fn check_tier_is_kept(
+        &self,
+        resource: &ConfigResource,
+        values: &BTreeMap<String, String>,
+    ) -> Result<(), ApiError> {
+        let is_true =
+            |value: Option<&String>| value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+        let old = self.image().configs().of(resource).and_then(|it| it.get(REMOTE_STORAGE_ENABLE));
+        let is_disabled = is_true(old) && !is_true(values.get(REMOTE_STORAGE_ENABLE));
+        if is_disabled && !is_true(values.get("remote.log.delete.on.disable")) {
+            return Err(ApiError::new(
+                ErrorCode::INVALID_CONFIG,
+                "It is invalid to disable remote storage without deleting remote data. If you \
+                 want to keep the remote data and turn to read only, please set \
+                 `remote.storage.enable=true,remote.log.copy.disable=true`. If you want to \
+                 disable remote storage and delete all remote data, please set \
+                 `remote.storage.enable=false,remote.log.delete.on.disable=true`.",
+            ));
+        }
+        Ok(())
     }
 
     /// Checks values independently of the table of keys.

@@ -67,6 +67,8 @@ enum Step {
     Truncating { high_watermark: Offset },
     /// The leader does not have our log end; it is asked what it has.
     OutOfRange,
+    /// The leader has the records at our log end only in remote storage.
+    ReadingTier,
     /// The leader is of a later epoch than we know of; metadata will tell.
     Fenced,
 }
@@ -204,6 +206,11 @@ impl Follower {
                 effects.push(Effect::AskLeaderOffsets { leader, epoch });
                 return;
             }
+            Err(ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) => {
+                self.step = Step::ReadingTier;
+                effects.push(Effect::ReadTier { leader, epoch: state.leader_epoch });
+                return;
+            }
             Err(ErrorCode::FENCED_LEADER_EPOCH) => {
                 self.step = Step::Fenced;
                 return;
@@ -314,6 +321,25 @@ impl Follower {
             let start = offsets.log_start_offset;
             effects.push(Effect::TruncateFullyAndStartAt(start));
         }
+    }
+
+    /// See [`crate::Partition::on_tier_read`].
+    pub(crate) fn on_tier_read(
+        &mut self,
+        context: &Context<'_>,
+        state: &ReplicaState,
+        end: Option<Offset>,
+    ) -> bool {
+        if self.step != Step::ReadingTier {
+            return false;
+        }
+        let starts_over = end > Some(context.log.log_end_offset());
+        self.step = match starts_over {
+            true => Step::Truncating { high_watermark: state.high_watermark },
+            false => Step::Fetching,
+        };
+        self.note_lag();
+        starts_over
     }
 
     /// The next fetch; none while something else has to happen first.

@@ -51,7 +51,9 @@ fn sizes(log: &Log, from: i64) -> Vec<usize> {
         match finish(log.read(&request)).unwrap() {
             ReadOutcome::Slice(slice) => sizes.push(slice.size),
             ReadOutcome::AtEnd => return sizes,
-            ReadOutcome::OutOfRange { .. } => panic!("{offset} is out of range"),
+            ReadOutcome::Remote | ReadOutcome::OutOfRange { .. } => {
+                panic!("{offset} is out of range")
+            }
         }
         offset = offset.next();
     }

@@ -218,7 +218,9 @@ impl Fixture {
                 Some(bytes)
             }
             ReadOutcome::AtEnd => None,
-            ReadOutcome::OutOfRange { .. } => panic!("read {offset}: it is out of range"),
+            ReadOutcome::Remote | ReadOutcome::OutOfRange { .. } => {
+                panic!("read {offset}: it is out of range")
+            }
         }
     }
 

@@ -1,11 +1,12 @@
 //! The results of a fetch so far: one part for each partition, and their totals.
 
 use super::targets::Target;
-use crate::partitions::{Found, PartitionRead};
+use crate::partitions::{Download, Found, PartitionRead};
 use net::file_slice::FileSlice;
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, Offset};
 use replica::{EpochEnd, ReadBounds};
+use std::sync::Arc;
 use storage::transaction_index::AbortedTransaction;
 
 /// The records that one round of reads has found.
@@ -29,7 +30,7 @@ pub(super) struct Round {
 #[derive(Debug)]
 pub(super) struct Part {
     pub(super) error_code: ErrorCode,
-    /// None beside an error.
+    /// None beside most errors.
     pub(super) bounds: Option<ReadBounds>,
     pub(super) records: Option<FileSlice>,
     /// Bytes of records that were found within the limits, whether the first batch fits or not.
@@ -46,6 +47,8 @@ pub(super) struct Part {
     pub(super) is_throttled: bool,
     /// Whether there are records that the follower gets when there is quota again.
     pub(super) is_held_back: bool,
+    /// The download after which remote records can be read.
+    pub(super) pending: Option<Arc<Download>>,
 }
 
 impl Round {
@@ -103,6 +106,7 @@ impl Part {
             continues: false,
             is_throttled: false,
             is_held_back: false,
+            pending: None,
         };
         match read.found {
             // A first batch that is cut off is of no use to anybody.
@@ -118,6 +122,11 @@ impl Part {
             }
             Found::Records { slice, .. } => Self { size_there: slice.size, ..part },
             Found::Nothing => part,
+            Found::Pending(download) => Self { pending: Some(download), ..part },
+            // Kafka's followers take the log start offset from this response.
+            Found::MovedToTier => {
+                Self { error_code: ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE, ..part }
+            }
             Found::Diverging(end) => Self { diverging: Some(end), ..part },
         }
     }
@@ -146,6 +155,7 @@ impl Part {
             continues: false,
             is_throttled: false,
             is_held_back: false,
+            pending: None,
         }
     }
 
@@ -166,6 +176,7 @@ impl Part {
                 | ErrorCode::UNKNOWN_LEADER_EPOCH
                 | ErrorCode::FENCED_LEADER_EPOCH
                 | ErrorCode::OFFSET_OUT_OF_RANGE
+                | ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE
                 | ErrorCode::KAFKA_STORAGE_ERROR
         )
     }

@@ -16,7 +16,7 @@ enum Listening {
     Waits(RecordsWait, Option<RecordsWait>),
     /// The partition has changed since it was read.
     Moved,
-    /// The partition has nothing to wait for.
+    /// The partition has nothing to wait for, or a download will notify of it.
     Nothing,
 }
 
@@ -109,6 +109,10 @@ impl Fetch {
         };
         // More records would be held back as well.
         if part.is_held_back {
+            return Listening::Nothing;
+        }
+        if let Some(download) = &part.pending {
+            download.subscribe(listener, place);
             return Listening::Nothing;
         }
         // The fetch keeps its own deadline, so the partitions need none.

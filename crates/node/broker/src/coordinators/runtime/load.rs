@@ -45,7 +45,7 @@ pub(crate) async fn read(log: &Log, offset: Offset, size_max: usize) -> Result<P
             Ok(Piece::StartsAt(log_start_offset))
         }
         // Only a truncated log ends before the offset: this node is not the leader any more.
-        ReadOutcome::AtEnd | ReadOutcome::OutOfRange { .. } => Ok(Piece::End),
+        ReadOutcome::AtEnd | ReadOutcome::Remote | ReadOutcome::OutOfRange { .. } => Ok(Piece::End),
     }
 }
 

@@ -3,7 +3,7 @@
 //!
 //! The candidates, from the cheapest to the most expensive:
 //! 1. The page cache, which may be intact although the device is not.
-//! 2. A copy without gaps, pieced together from all other replicas.
+//! 2. A copy without gaps, pieced together from remote storage and all other replicas.
 //! 3. The very batches that were damaged, from one compacted replica.
 //! 4. What one compacted replica has left of the range, after an audit of both logs. A large
 //!    range takes several attempts, each with its own audit.
@@ -199,12 +199,24 @@ impl Repair<'_> {
         let mut copy = self.new_copy(range, Gaps::Refused);
         loop {
             let before = copy.next_offset();
+            self.fill_from_tier(&mut copy).await;
             for (broker, failure) in reachable(sources) {
                 *failure = self.fill(&mut copy, range, broker).await.err().or(failure.take());
             }
             if copy.next_offset() == before {
                 return copy;
             }
+        }
+    }
+
+    /// Adds the next batches that remote storage has, if any.
+    async fn fill_from_tier(&self, copy: &mut RangeCopy) {
+        while let Some(offset) = copy.next_offset()
+            && copy.batches().len() < COPIED_BYTES_MAX
+            && let Some(records) = sources::read_tier(self.partition, offset).await
+            && copy.accept(&records, |offset| self.partition.log().epoch_at(offset)).is_ok()
+        {
+            self.pace.pass(records.len() as u64).await;
         }
     }
 

@@ -1,7 +1,9 @@
-//! Reads committed records from another replica, leader or follower, Klamm or Apache Kafka.
+//! Reads committed records from another replica, leader or follower, Klamm or Apache Kafka, or
+//! from remote storage.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -10,9 +12,12 @@ use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::{BrokerId, Offset};
 use protocol::wire::Records;
 use replica::{CopyRefusal, Isolation};
+use storage::log::ReadRequest;
+use tokio::time::timeout;
 
 use super::LocalPartition;
 use crate::broker_peers::{BrokerPeers, debugging_fetch};
+use crate::partitions::{RemoteRead, until_available};
 
 pub(super) const FETCH_BYTES_MAX: i32 = 1 << 20;
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -104,6 +109,17 @@ pub(super) async fn first_offset_in(
         probe = Offset(offsets.start.0.midpoint(offsets.end.0));
     }
     offsets.start
+}
+
+/// The remote batches from `offset` on; none if remote storage does not deliver any.
+pub(super) async fn read_tier(partition: &LocalPartition, offset: Offset) -> Option<Vec<u8>> {
+    let tier = partition.is_tiered().then(|| partition.tier().ok())??;
+    let request = ReadRequest::new(offset, partition.high_watermark(), FETCH_BYTES_MAX as usize);
+    let read = until_available(|| Arc::clone(&tier).read(partition, request, false));
+    match timeout(TIMEOUT, read).await {
+        Ok(Ok(RemoteRead::Records { slice, .. })) => slice.copy(slice.size).await.ok(),
+        _ => None,
+    }
 }
 
 fn request(

@@ -218,6 +218,6 @@ pub(super) const LIMITS: ReadLimits = ReadLimits { size_max: 1 << 20, at_least_o
 pub(super) async fn bytes_of(read: &PartitionRead) -> Vec<u8> {
     match &read.found {
         Found::Records { slice, .. } => slice.copy(usize::MAX).await.unwrap(),
-        Found::Nothing | Found::Diverging(_) => Vec::new(),
+        _ => Vec::new(),
     }
 }

@@ -34,6 +34,18 @@ impl Fetcher {
         }
     }
 
+    /// Each partition waits for remote storage in a task of its own.
+    pub(super) async fn continue_after_tier(&mut self) {
+        for (written, leader, epoch) in std::mem::take(&mut self.moved_to_tier) {
+            let id = written.followed.partition.id();
+            let write = async move {
+                let step = written.followed.partition.continue_after_tier(leader, epoch).await;
+                Written { step, ..written }
+            };
+            self.start_write(id, None, Box::pin(write)).await;
+        }
+    }
+
     /// The leader's log start and end offsets of each partition, in the same order.
     async fn leader_offsets(
         &self,

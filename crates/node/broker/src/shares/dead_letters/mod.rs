@@ -175,6 +175,7 @@ impl LedShare {
         let slice = match self.led_partition().map_err(retriable)?.read(&request, limits).await {
             Ok(read) => match read.found {
                 Found::Records { slice, .. } => slice,
+                Found::Pending(_) => return Err(retriable(ErrorCode::OFFSET_NOT_AVAILABLE)),
                 // A new leader's high watermark may not have reached the record yet.
                 _ if offset >= read.bounds.end(request.isolation) => {
                     return Err(retriable(ErrorCode::OFFSET_NOT_AVAILABLE));

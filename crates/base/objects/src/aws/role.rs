@@ -3,23 +3,25 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use connect_api::{Secret, async_trait};
+use async_trait::async_trait;
 use hyper::header::CONTENT_TYPE;
 use object_store::CredentialProvider;
 use object_store::aws::{AwsAuthorizer, AwsCredential, AwsCredentialProvider};
 use object_store::client::HttpService;
+use security::Secret;
 use tokio::sync::Mutex;
 
-use super::http::{BoxError, Http, element};
+use super::element;
+use crate::http::{BoxError, Http};
 
 /// Half of the hour for which STS issues credentials by default.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(30 * 60);
 
 #[derive(Debug, Clone)]
-pub(crate) struct Role {
-    pub(crate) arn: String,
-    pub(crate) session_name: String,
-    pub(crate) external_id: Option<Secret>,
+pub struct Role {
+    pub arn: String,
+    pub session_name: String,
+    pub external_id: Option<Secret>,
 }
 
 #[derive(Debug)]

@@ -12,11 +12,12 @@ use hyper::header::{HeaderMap, HeaderName, HeaderValue};
 use object_store::aws::AmazonS3Builder;
 use object_store::multipart::MultipartStore;
 use object_store::{Attribute, Attributes, ClientOptions, GetOptions, ObjectStore};
+use objects::aws::{CredentialsConfig, bucket_endpoint, summarize};
+use objects::http::Http;
 
-use super::credentials::CredentialsConfig;
-use super::http::{Http, RESPONSE_BYTES_MAX, parse_endpoint, summarize};
 use crate::objects::{Epochs, Lineage, Object};
 
+const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// Short, because a rebalance waits for it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(2);
 
@@ -56,8 +57,9 @@ impl<T: ObjectStore + MultipartStore> Store for T {}
 impl Bucket {
     /// Sends no request.
     pub(crate) fn new(config: &BucketConfig, environment: &ConfigMap) -> Result<Self> {
-        let http = Http::new(environment, config.proxy.as_ref())?;
-        let credentials = config.credentials.provider(environment, &http)?;
+        let http = Http::new(environment, config.proxy.as_ref(), RESPONSE_BYTES_MAX);
+        let http = http.map_err(Error::failed)?;
+        let credentials = config.credentials.provider(environment, &http).map_err(Error::failed)?;
         let mut builder =
             config.builder.clone().with_http_connector(http).with_credentials(credentials);
         let url = environment.get("AWS_ENDPOINT_URL_S3").or(environment.get("AWS_ENDPOINT_URL"));
@@ -210,12 +212,6 @@ impl Bucket {
 fn attributes(Lineage { topic_id, epochs }: Lineage) -> Attributes {
     let epochs = epochs.map(|epochs| (EPOCHS, epochs.to_string()));
     topic_id.map(|id| (TOPIC_ID, id.to_string())).into_iter().chain(epochs).collect()
-}
-
-/// `subdomain` is empty or ends with a dot.
-pub(crate) fn bucket_endpoint(url: &str, subdomain: &str) -> Option<String> {
-    let (scheme, rest) = url.split_once("://").unwrap_or(("https", url));
-    parse_endpoint(&format!("{scheme}://{subdomain}{rest}"))
 }
 
 /// A missing bucket, upload or permission fails the task, whose restart begins the objects again.

@@ -6,28 +6,29 @@
 use std::io::ErrorKind;
 use std::sync::Arc;
 
-use connect_api::{ConfigMap, Error, Result, Secret};
 use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, AwsCredentialProvider};
 use object_store::{RetryConfig, StaticCredentialProvider};
+use security::{ConfigMap, Secret};
 use tokio::sync::Mutex;
 
-use super::http::{BoxError, Http, amazon_endpoint, parse_endpoint};
+use super::amazon_endpoint;
 use super::role::{AssumedRole, Role, credential};
+use crate::http::{BoxError, Http, parse_endpoint};
 
 const TOKEN_FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
 
 type Found = Result<Option<AwsCredentialProvider>, BoxError>;
 
-pub(crate) struct CredentialsConfig {
+pub struct CredentialsConfig {
     /// An id and its secret, which take precedence over `sources`.
-    pub(crate) access_key: Option<(String, Secret)>,
-    pub(crate) sources: &'static [Source],
-    pub(crate) role: Option<Role>,
-    pub(crate) region: String,
+    pub access_key: Option<(String, Secret)>,
+    pub sources: &'static [Source],
+    pub role: Option<Role>,
+    pub region: String,
 }
 
 #[derive(Debug, Clone, Copy)]
-pub(crate) enum Source {
+pub enum Source {
     Environment,
     WebIdentity,
     Profile,
@@ -42,17 +43,20 @@ struct Lookup<'a> {
 }
 
 impl Source {
-    pub(crate) const ALL: &[Self] =
+    pub const ALL: &[Self] =
         &[Self::Environment, Self::WebIdentity, Self::Profile, Self::Container, Self::Instance];
 }
 
 impl CredentialsConfig {
     /// Sends no request: the provider fetches temporary credentials on first use.
-    pub(super) fn provider(
+    ///
+    /// # Errors
+    /// When no source has credentials, or one is unusable.
+    pub fn provider(
         &self,
         environment: &ConfigMap,
         http: &Http,
-    ) -> Result<AwsCredentialProvider> {
+    ) -> Result<AwsCredentialProvider, String> {
         let lookup = Lookup { environment, http, region: &self.region };
         let found = match &self.access_key {
             Some((id, secret)) => fixed(Some(id), Some(secret.reveal()), None),
@@ -61,7 +65,7 @@ impl CredentialsConfig {
         let none = || format!("none in {:?}; set aws.access.key.id", self.sources);
         found
             .and_then(|found| lookup.assume(found.ok_or_else(none)?, self.role.clone()))
-            .map_err(|error| Error::failed(format!("find AWS credentials: {error}")))
+            .map_err(|error| format!("find AWS credentials: {error}"))
     }
 }
 

@@ -1,4 +1,4 @@
-//! The HTTP client below `object_store`, and the URLs and error responses of Amazon's services.
+//! The HTTP client below `object_store`.
 //!
 //! Invariant: every request ends within a timeout, and every response has a bounded size.
 
@@ -6,7 +6,7 @@ use std::fs;
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::{ConfigMap, Error, Result, Secret, async_trait};
+use async_trait::async_trait;
 use hyper::header::{AUTHORIZATION, CONTENT_LENGTH, HeaderValue};
 use hyper::{Method, Uri};
 use hyper_util::client::proxy::matcher::Matcher;
@@ -19,6 +19,7 @@ use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
 };
 use security::tls::TlsConfig;
+use security::{ConfigMap, Secret};
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Below the 20 s after which S3 closes an idle connection.
@@ -26,12 +27,11 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Extended by the time to send the body at [`BYTES_PER_SECOND_MIN`].
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const BYTES_PER_SECOND_MIN: u64 = 100_000;
-pub(super) const RESPONSE_BYTES_MAX: usize = 1 << 20;
 
-pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 #[derive(Debug, Clone)]
-pub(super) struct Http {
+pub struct Http {
     direct: Client,
     /// The URLs that need the proxy, and the client for them.
     proxied: Option<(Arc<Matcher>, Client)>,
@@ -41,10 +41,17 @@ pub(super) struct Http {
 
 impl Http {
     /// `proxy` is a URL with any login, which takes precedence over the environment.
-    pub(super) fn new(environment: &ConfigMap, proxy: Option<&Secret>) -> Result<Self> {
+    ///
+    /// # Errors
+    /// When the certificates cannot be read.
+    pub fn new(
+        environment: &ConfigMap,
+        proxy: Option<&Secret>,
+        body_bytes_max: usize,
+    ) -> Result<Self, String> {
         let bundle = environment.get("AWS_CA_BUNDLE");
         let tls = tls_connector(bundle).map_err(|error| {
-            Error::failed(format!("read AWS_CA_BUNDLE {}: {error}", bundle.unwrap_or_default()))
+            format!("read AWS_CA_BUNDLE {}: {error}", bundle.unwrap_or_default())
         })?;
         let transport: Arc<dyn Transport> = Arc::new(TcpTransport::new(TcpOptions::default()));
         let client = |proxy| {
@@ -54,7 +61,7 @@ impl Http {
                 connect_timeout: CONNECT_TIMEOUT,
                 read_timeout: None,
                 idle_timeout: Some(IDLE_TIMEOUT),
-                body_bytes_max: RESPONSE_BYTES_MAX,
+                body_bytes_max,
             };
             Client::new(Arc::clone(&transport), options)
         };
@@ -64,7 +71,7 @@ impl Http {
     }
 
     /// A client for the credentials of this container or instance, which no proxy may see.
-    pub(super) fn local(&self, token: Option<&str>) -> Result<Self, BoxError> {
+    pub(crate) fn local(&self, token: Option<&str>) -> Result<Self, BoxError> {
         let mut authorization = token.map(HeaderValue::from_str).transpose()?;
         authorization.iter_mut().for_each(|header| header.set_sensitive(true));
         Ok(Self { direct: self.direct.clone(), proxied: None, authorization })
@@ -100,28 +107,11 @@ impl HttpService for Http {
     }
 }
 
-pub(crate) fn amazon_endpoint(service: &str, region: &str) -> String {
-    let suffix = if region.starts_with("cn-") { ".cn" } else { "" };
-    format!("https://{service}.{region}.amazonaws.com{suffix}")
-}
-
 /// Normalizes a URL that both parsers of `object_store` accept, and that has no password.
-pub(crate) fn parse_endpoint(text: &str) -> Option<String> {
+pub fn parse_endpoint(text: &str) -> Option<String> {
     let url = url::Url::parse(text).ok().filter(|url| matches!(url.scheme(), "http" | "https"))?;
     let is_valid = !text.contains(['@', '?', '#']) && url.as_str().parse::<Uri>().is_ok();
     is_valid.then(|| url.as_str().trim_end_matches('/').to_owned())
-}
-
-/// Reduces the XML of an error to its code and message. The rest can contain the session token.
-pub(super) fn summarize(error: &str) -> String {
-    let status = error.split('<').next().unwrap_or(error).trim_end();
-    let parts = [Some(status), element(error, "Code"), element(error, "Message")];
-    parts.into_iter().flatten().filter_map(|part| part.lines().next()).collect::<Vec<_>>().join(" ")
-}
-
-/// The text of the first element with this name.
-pub(super) fn element<'a>(xml: &'a str, name: &str) -> Option<&'a str> {
-    Some(xml.split_once(&format!("<{name}>"))?.1.split_once('<')?.0.trim())
 }
 
 /// The URLs that need a proxy, and its address.
@@ -164,11 +154,5 @@ mod tests {
         let is_proxied = |url| urls.intercept(&Uri::from_static(url)).is_some();
         let urls = ["https://s3.test", "https://s3.own.test", "http://s3.test"];
         assert_eq!(urls.map(is_proxied), [true, false, false]);
-    }
-
-    #[test]
-    fn an_error_does_not_repeat_the_token() {
-        let error = "400: <Error><Code>Expired</Code><Message>Old.</Message><Token-0>t</Token-0>";
-        assert_eq!(summarize(error), "400: Expired Old.");
     }
 }

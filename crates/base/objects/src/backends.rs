@@ -1,0 +1,174 @@
+//! Builds the client of each kind of store, from the `storage.*` keys of Aiven's plugin.
+
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::Duration;
+
+use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
+use object_store::gcp::GoogleCloudStorageBuilder;
+use object_store::local::LocalFileSystem;
+use object_store::{Attribute, Attributes, ObjectStore, RetryConfig};
+use security::ConfigMap;
+
+use crate::aws::{CredentialsConfig, Source, amazon_endpoint, bucket_endpoint};
+use crate::http::{BoxError, Http, parse_endpoint};
+
+/// The largest objects that are read whole are the indexes of a segment.
+const RESPONSE_BYTES_MAX: usize = 1 << 30;
+const PART_BYTES_DEFAULT: usize = 8 << 20;
+/// The smallest part that S3 accepts.
+const PART_BYTES_MIN: usize = 5 << 20;
+
+#[derive(Debug)]
+pub(crate) struct Backend {
+    pub(crate) store: Arc<dyn ObjectStore>,
+    pub(crate) part_bytes: usize,
+    /// Those of new objects.
+    pub(crate) attributes: Attributes,
+    /// The directory, if the store is one.
+    pub(crate) root: Option<PathBuf>,
+}
+
+impl Backend {
+    /// Sends no request.
+    pub(crate) fn new(
+        scheme: &str,
+        options: &ConfigMap,
+        environment: &ConfigMap,
+    ) -> Result<Self, BoxError> {
+        let http = || Http::new(environment, None, RESPONSE_BYTES_MAX);
+        let root = options.get("root").filter(|_| scheme == "file").map(PathBuf::from);
+        let store: Arc<dyn ObjectStore> = match (scheme, &root) {
+            ("s3", _) => Arc::new(s3(options, environment, http()?)?.build()?),
+            ("az", _) => Arc::new(azure(options)?.with_http_connector(http()?).build()?),
+            ("gs", _) => Arc::new(gcs(options)?.with_http_connector(http()?).build()?),
+            (_, Some(root)) => {
+                if options.get("create") == Some("true") {
+                    std::fs::create_dir_all(root)
+                        .map_err(|it| format!("create {}: {it}", root.display()))?;
+                }
+                Arc::new(LocalFileSystem::new_with_prefix(root)?.with_fsync(true))
+            }
+            _ => return Err("the directory is not set".into()),
+        };
+        let sizes = [
+            "s3.multipart.upload.part.size",
+            "azure.upload.block.size",
+            "gcs.resumable.upload.chunk.size",
+        ];
+        let part_bytes = sizes.into_iter().find_map(|key| options.get(key)?.parse().ok());
+        let class = options.get("s3.storage.class").filter(|_| scheme == "s3");
+        let attributes =
+            class.map(|it| (Attribute::StorageClass, it.to_owned())).into_iter().collect();
+        let part_bytes = part_bytes.unwrap_or(PART_BYTES_DEFAULT).max(PART_BYTES_MIN);
+        Ok(Self { store, part_bytes, attributes, root })
+    }
+}
+
+/// Few retries, because the callers have their own backoff and report the failure.
+fn retry() -> RetryConfig {
+    RetryConfig { max_retries: 3, retry_timeout: Duration::from_secs(10), ..RetryConfig::default() }
+}
+
+fn s3(
+    options: &ConfigMap,
+    environment: &ConfigMap,
+    http: Http,
+) -> Result<AmazonS3Builder, BoxError> {
+    let bucket = name(options, "s3.bucket.name")?;
+    let region = options.get("s3.region").or(environment.get("AWS_REGION"));
+    let region = region.or(environment.get("AWS_DEFAULT_REGION")).unwrap_or("us-east-1");
+    let url = options.get("s3.endpoint.url").or(environment.get("AWS_ENDPOINT_URL_S3"));
+    let url = url.or(environment.get("AWS_ENDPOINT_URL"));
+    // Amazon's certificates do not cover a subdomain with a dot.
+    let is_path_style = options
+        .get("s3.path.style.access.enabled")
+        .map_or(url.is_some() || bucket.contains('.'), |it| it.eq_ignore_ascii_case("true"));
+    let subdomain = if is_path_style { String::new() } else { format!("{bucket}.") };
+    let endpoint = bucket_endpoint(url.unwrap_or(&amazon_endpoint("s3", region)), &subdomain);
+
+    // The keys take the place of the variables, and with them of all later sources.
+    let mut environment = environment.clone();
+    if options.get("aws.access.key.id").is_some() {
+        for key in ["aws.access.key.id", "aws.secret.access.key", "aws.session.token"] {
+            let variable = key.replace('.', "_").to_ascii_uppercase();
+            environment.remove(&variable);
+            environment.extend(options.get(key).map(|value| (variable, value.to_owned())));
+        }
+    }
+    let credentials = CredentialsConfig {
+        access_key: None,
+        sources: Source::ALL,
+        role: None,
+        region: region.to_owned(),
+    };
+    let mut builder = AmazonS3Builder::new()
+        .with_bucket_name(bucket)
+        .with_region(region)
+        .with_endpoint(endpoint.ok_or("the endpoint or the region is invalid")?)
+        .with_virtual_hosted_style_request(!is_path_style)
+        .with_credentials(credentials.provider(&environment, &http)?)
+        .with_http_connector(http)
+        .with_retry(retry());
+    if options.get("aws.checksum.check.enabled").is_some_and(|it| it.eq_ignore_ascii_case("true")) {
+        builder = builder.with_checksum_algorithm(Checksum::SHA256);
+    }
+    for (key, own) in
+        [("s3.sse", "aws_server_side_encryption"), ("s3.sse.kms.key.id", "aws_sse_kms_key_id")]
+    {
+        if let Some(value) = options.get(key) {
+            builder = builder.with_config(own.parse::<AmazonS3ConfigKey>()?, value);
+        }
+    }
+    Ok(builder)
+}
+
+fn azure(options: &ConfigMap) -> Result<MicrosoftAzureBuilder, BoxError> {
+    let parts = options.get("azure.connection.string").unwrap_or_default().split(';');
+    let connection = ConfigMap::from_iter(parts.filter_map(|part| part.trim().split_once('=')));
+    let value = |key, part| options.get(key).or(connection.get(part));
+    let mut builder = MicrosoftAzureBuilder::from_env()
+        .with_container_name(name(options, "azure.container.name")?)
+        .with_retry(retry());
+    for (key, value) in [
+        (AzureConfigKey::AccountName, value("azure.account.name", "AccountName")),
+        (AzureConfigKey::AccessKey, value("azure.account.key", "AccountKey")),
+        (AzureConfigKey::SasKey, value("azure.sas.token", "SharedAccessSignature")),
+    ] {
+        if let Some(value) = value {
+            builder = builder.with_config(key, value);
+        }
+    }
+    let in_other_cloud = connection.get("AccountName").zip(connection.get("EndpointSuffix"));
+    let in_other_cloud =
+        in_other_cloud.map(|(account, suffix)| format!("https://{account}.blob.{suffix}"));
+    if let Some(url) = value("azure.endpoint.url", "BlobEndpoint").or(in_other_cloud.as_deref()) {
+        builder = builder.with_endpoint(parse_endpoint(url).ok_or("the endpoint is invalid")?);
+    }
+    Ok(builder)
+}
+
+fn gcs(options: &ConfigMap) -> Result<GoogleCloudStorageBuilder, BoxError> {
+    let mut builder = GoogleCloudStorageBuilder::from_env()
+        .with_bucket_name(name(options, "gcs.bucket.name")?)
+        .with_skip_signature(options.get("gcs.credentials.default") == Some("false"))
+        .with_retry(retry());
+    if let Some(json) = options.get("gcs.credentials.json") {
+        builder = builder.with_service_account_key(json);
+    }
+    if let Some(path) = options.get("gcs.credentials.path") {
+        builder = builder.with_application_credentials(path);
+    }
+    if let Some(url) = options.get("gcs.endpoint.url") {
+        builder = builder.with_base_url(&parse_endpoint(url).ok_or("the endpoint is invalid")?);
+    }
+    Ok(builder)
+}
+
+/// A name that becomes part of a URL.
+fn name<'a>(options: &'a ConfigMap, key: &str) -> Result<&'a str, String> {
+    let is_allowed = |it: char| it.is_ascii_alphanumeric() || "-._".contains(it);
+    let name = options.get(key).filter(|it| !it.is_empty() && it.chars().all(is_allowed));
+    name.ok_or_else(|| format!("{key} is missing or has an invalid character"))
+}

@@ -1,0 +1,263 @@
+//! A [`Store`] on `object_store`.
+//!
+//! Its requests run on threads of their own, because signatures, TLS and copies of large bodies
+//! would delay a node's other requests.
+
+use std::ops::Range;
+use std::sync::{Arc, OnceLock};
+
+use bytes::Bytes;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use object_store::path::Path;
+use object_store::{GetOptions, ObjectStoreExt, PutPayload, WriteMultipart};
+use security::ConfigMap;
+use tokio::runtime::{Builder, Handle, Runtime};
+use tokio::sync::{OnceCell, mpsc};
+use tokio::task::JoinHandle;
+use tokio_util::task::AbortOnDropHandle;
+
+use crate::aws::summarize;
+use crate::backends::Backend;
+use crate::{Store, StoreError, StoreFuture, Upload};
+
+const THREAD_COUNT_MAX: usize = 4;
+/// The parts of one object that are sent at a time.
+const PART_COUNT_MAX: usize = 2;
+
+#[derive(Debug)]
+struct Client(Arc<Shared>);
+
+#[derive(Debug)]
+struct Shared {
+    scheme: &'static str,
+    options: ConfigMap,
+    environment: ConfigMap,
+    /// Built for the first request, and again until that succeeds.
+    backend: OnceCell<Backend>,
+}
+
+/// The bytes go to a task, which aborts the upload unless they end with `None`.
+struct Streaming {
+    sender: mpsc::Sender<Option<Vec<u8>>>,
+    task: Option<JoinHandle<Result<(), StoreError>>>,
+}
+
+/// The store with this scheme: `s3`, `az`, `gs` or `file`. `options` has the `storage.*` keys of
+/// Aiven's plugin. It sends no request; invalid options fail every later one.
+pub fn open(scheme: &'static str, options: ConfigMap, environment: ConfigMap) -> Arc<dyn Store> {
+    Arc::new(Client(Arc::new(Shared { scheme, options, environment, backend: OnceCell::new() })))
+}
+
+fn runtime() -> Handle {
+    static RUNTIME: OnceLock<Option<Runtime>> = OnceLock::new();
+    let start = || {
+        let count = std::thread::available_parallelism().map_or(1, usize::from);
+        let mut builder = Builder::new_multi_thread();
+        builder.worker_threads(count.min(THREAD_COUNT_MAX)).thread_name("klamm-objects");
+        builder.enable_all().build().ok()
+    };
+    RUNTIME.get_or_init(start).as_ref().map_or_else(Handle::current, |it| it.handle().clone())
+}
+
+fn run<T: Send + 'static>(
+    request: impl Future<Output = Result<T, StoreError>> + Send + 'static,
+) -> StoreFuture<'static, T> {
+    let task = AbortOnDropHandle::new(runtime().spawn(request));
+    Box::pin(async { task.await.map_err(failed)? })
+}
+
+impl Store for Client {
+    fn get(&self, key: String, range: Option<Range<u64>>) -> StoreFuture<'_, Vec<u8>> {
+        let shared = Arc::clone(&self.0);
+        run(async move { shared.get(&key, range).await })
+    }
+
+    fn create(&self, key: String) -> Box<dyn Upload> {
+        let (shared, (sender, receiver)) = (Arc::clone(&self.0), mpsc::channel(1));
+        let task = runtime().spawn(async move { shared.upload(&key, receiver).await });
+        Box::new(Streaming { sender, task: Some(task) })
+    }
+
+    fn delete(&self, keys: Vec<String>) -> StoreFuture<'_, ()> {
+        let shared = Arc::clone(&self.0);
+        run(async move { shared.delete(&keys).await })
+    }
+
+    fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>> {
+        let shared = Arc::clone(&self.0);
+        run(async move {
+            let listing = shared.backend().await?.store.list(Some(&path(&folder)?));
+            listing.map_ok(|it| (it.location.into(), it.size)).try_collect().await.map_err(failed)
+        })
+    }
+}
+
+impl Shared {
+    /// Fails if a directory has disappeared, so that its objects do not count as missing.
+    async fn backend(&self) -> Result<&Backend, StoreError> {
+        let build = async || Backend::new(self.scheme, &self.options, &self.environment);
+        let backend = self.backend.get_or_try_init(build).await.map_err(failed)?;
+        if let Some(root) = backend.root.clone() {
+            let check = move || root.metadata().map_err(|it| format!("{}: {it}", root.display()));
+            tokio::task::spawn_blocking(check).await.map_err(failed)?.map_err(failed)?;
+        }
+        Ok(backend)
+    }
+
+    async fn get(&self, key: &str, range: Option<Range<u64>>) -> Result<Vec<u8>, StoreError> {
+        let (store, path) = (&self.backend().await?.store, path(key)?);
+        let options = GetOptions { range: range.clone().map(Into::into), ..GetOptions::default() };
+        let error = match store.get_opts(&path, options).await {
+            Ok(response) => return Ok(response.bytes().await.map_err(failed)?.into()),
+            Err(error) if is_missing(&error) => return Err(StoreError::Missing(key.to_owned())),
+            Err(error) => error,
+        };
+        // Each store has its own error for a range that starts after the end of the object.
+        match range {
+            Some(range)
+                if error.to_string().to_lowercase().contains("range")
+                    && store.head(&path).await.is_ok_and(|it| it.size <= range.start) =>
+            {
+                Ok(Vec::new())
+            }
+            _ => Err(failed(error)),
+        }
+    }
+
+    async fn upload(
+        &self,
+        key: &str,
+        mut receiver: mpsc::Receiver<Option<Vec<u8>>>,
+    ) -> Result<(), StoreError> {
+        let (Backend { store, part_bytes, attributes, .. }, path) =
+            (self.backend().await?, path(key)?);
+        let mut next =
+            async || receiver.recv().await.ok_or_else(|| failed("the upload was aborted"));
+        let (mut first, mut size) = (Vec::new(), 0);
+        while size <= *part_bytes {
+            let Some(bytes) = next().await? else {
+                let put =
+                    store.put_opts(&path, PutPayload::from_iter(first), attributes.clone().into());
+                return put.await.map(drop).map_err(failed);
+            };
+            size += bytes.len();
+            first.push(Bytes::from(bytes));
+        }
+        let upload = store.put_multipart_opts(&path, attributes.clone().into()).await;
+        let mut upload = WriteMultipart::new_with_chunk_size(upload.map_err(failed)?, *part_bytes);
+        first.into_iter().for_each(|bytes| upload.put(bytes));
+        loop {
+            let room = upload.wait_for_capacity(PART_COUNT_MAX).await.map_err(failed);
+            match if room.is_ok() { next().await } else { room.map(|()| None) } {
+                Ok(Some(bytes)) => upload.put(bytes.into()),
+                Ok(None) => return upload.finish().await.map(drop).map_err(failed),
+                Err(error) => {
+                    // A lifecycle rule of the bucket has to remove what this leaves.
+                    let _ = upload.abort().await;
+                    return Err(error);
+                }
+            }
+        }
+    }
+
+    async fn delete(&self, keys: &[String]) -> Result<(), StoreError> {
+        let backend = self.backend().await?;
+        let paths = keys.iter().map(|key| path(key)).collect::<Result<Vec<_>, _>>()?;
+        let mut results = backend.store.delete_stream(stream::iter(paths).map(Ok).boxed());
+        while let Some(result) = results.next().await {
+            result
+                .map(drop)
+                .or_else(|it| if is_missing(&it) { Ok(()) } else { Err(failed(it)) })?;
+        }
+        if let Some(root) = &backend.root {
+            // A killed upload leaves its staging file, which `object_store` does not show.
+            let staged = Vec::from_iter(keys.iter().map(|key| root.join(format!("{key}#1"))));
+            let remove = move || staged.iter().for_each(|file| drop(std::fs::remove_file(file)));
+            tokio::task::spawn_blocking(remove).await.map_err(failed)?;
+        }
+        Ok(())
+    }
+}
+
+impl Streaming {
+    async fn outcome(&mut self) -> Result<(), StoreError> {
+        let task = self.task.take().ok_or_else(|| failed("the upload has failed before"))?;
+        task.await.map_err(failed)?
+    }
+}
+
+impl Upload for Streaming {
+    fn write(&mut self, bytes: Vec<u8>) -> StoreFuture<'_, ()> {
+        Box::pin(async move {
+            match self.sender.send(Some(bytes)).await {
+                Ok(()) => Ok(()),
+                Err(_) => self.outcome().await,
+            }
+        })
+    }
+
+    fn finish(mut self: Box<Self>) -> StoreFuture<'static, ()> {
+        Box::pin(async move {
+            // If the task has ended, its outcome has the reason.
+            let _ = self.sender.send(None).await;
+            self.outcome().await
+        })
+    }
+}
+
+fn path(key: &str) -> Result<Path, StoreError> {
+    Path::parse(key).map_err(failed)
+}
+
+/// A missing bucket has the same status as a missing object.
+fn is_missing(error: &object_store::Error) -> bool {
+    let lacks_bucket = |code| error.to_string().contains(code);
+    matches!(error, object_store::Error::NotFound { .. })
+        && !["NoSuchBucket", "ContainerNotFound"].into_iter().any(lacks_bucket)
+}
+
+/// Drops the queries of URLs, in which Azure's requests have their token.
+fn failed(error: impl std::fmt::Display) -> StoreError {
+    let summary = summarize(&error.to_string());
+    let words = summary.split(' ').map(|word| match word.split_once('?') {
+        Some((url, _)) if url.contains("://") => url,
+        _ => word,
+    });
+    StoreError::Failed(Vec::from_iter(words).join(" "))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_directory_has_an_object_only_after_its_whole_upload() {
+        let directory = tempfile::tempdir().unwrap();
+        let root = directory.path().join("store");
+        let options = [("root", root.to_str().unwrap()), ("create", "true")];
+        let store = open("file", ConfigMap::from_iter(options), ConfigMap::default());
+        let (mut whole, mut aborted) =
+            (store.create("a/whole".into()), store.create("a/part".into()));
+        for byte in 0..12 {
+            whole.write(vec![byte; 1 << 20]).await.unwrap();
+            aborted.write(vec![byte; 1 << 20]).await.unwrap();
+        }
+        whole.finish().await.unwrap();
+        assert_eq!(store.list("a".into()).await, Ok(vec![("a/whole".into(), 12 << 20)]));
+        let get = |start: u64| store.get("a/whole".into(), Some(start..start + 2));
+        assert_eq!(get((9 << 20) - 1).await, Ok(vec![8, 9]));
+        assert_eq!((get((12 << 20) - 1).await, get(12 << 20).await), (Ok(vec![11]), Ok(vec![])));
+
+        store.delete(vec!["a/whole".into(), "a/part".into()]).await.unwrap();
+        assert_eq!(get(0).await, Err(StoreError::Missing("a/whole".into())));
+        assert_eq!(root.join("a").read_dir().unwrap().count(), 0);
+        std::fs::remove_dir_all(&root).unwrap();
+        assert!(matches!(get(0).await, Err(StoreError::Failed(_))));
+    }
+
+    #[test]
+    fn an_error_has_no_query() {
+        let error = failed("GET https://a.test/c/k?sv=1&sig=secret in 2s - Forbidden");
+        assert_eq!(error.to_string(), "GET https://a.test/c/k in 2s - Forbidden");
+    }
+}

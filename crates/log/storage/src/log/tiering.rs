@@ -1,0 +1,165 @@
+//! The local part of a log whose older records are in remote storage (KIP-405).
+//!
+//! Not the job of this module: the object store, and which records it has. The caller reports that
+//! with [`Log::set_tiered_end`].
+//!
+//! Invariant: the leader epochs and the producer state cover the remote records too.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use protocol::ids::{LeaderEpoch, Offset};
+
+use super::recovery::Loader;
+use super::replay::ProducersLoad;
+use super::state::{State, floor_index};
+use super::writer::Writer;
+use super::{Flushed, Log, LogError};
+use crate::leader_epochs::LeaderEpochs;
+use crate::producer_state::{self, ProducerSnapshot};
+
+/// The state from which a log continues after its remote records.
+#[derive(Debug, Clone)]
+pub struct TierState {
+    /// The remote records.
+    pub offsets: Range<Offset>,
+    /// Their leader epochs.
+    pub epochs: LeaderEpochs,
+    /// The producers at their end.
+    pub producers: ProducerSnapshot,
+}
+
+/// The summary of a local segment.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct SegmentExtent {
+    /// Up to the next segment, or to the log end.
+    pub offsets: Range<Offset>,
+    /// In bytes.
+    pub size: u64,
+    /// The largest timestamp, or else the time of the last append.
+    pub newest_ms: i64,
+}
+
+impl Log {
+    /// The first offset that can be read from a local segment.
+    pub fn local_start_offset(&self) -> Offset {
+        self.lock().local_start_offset()
+    }
+
+    /// Notes that remote storage has the local records below `offset`, so that local retention may
+    /// remove them.
+    pub fn set_tiered_end(&self, offset: Offset) {
+        let mut state = self.lock();
+        state.tiered_end = offset.min(state.log_end.offset);
+    }
+
+    /// Whether the active segment is beyond local retention. It has to be rolled to be copied.
+    pub fn is_roll_due_for_tier(&self, high_watermark: Offset, now_ms: i64) -> bool {
+        self.lock().is_roll_due_for_tier(high_watermark, now_ms)
+    }
+
+    /// All local segments; the last one is the active one.
+    pub fn segment_extents(&self) -> Vec<SegmentExtent> {
+        let state = self.lock();
+        let ends = state.segments[1..].iter().map(|next| next.base_offset());
+        let extents = state.segments.iter().zip(ends.chain([state.log_end.offset]));
+        let extents = extents.map(|(segment, end)| SegmentExtent {
+            offsets: segment.base_offset()..end,
+            size: segment.size(),
+            newest_ms: segment.progress().newest_ms(),
+        });
+        extents.collect()
+    }
+
+    /// Restores the leader epochs of remote records, from the latest to the earliest. A log lacks
+    /// them if it has rebuilt its epochs from the local batches.
+    pub fn prepend_epochs(&self, epochs: &[(LeaderEpoch, Offset)]) {
+        let state = &mut *self.lock();
+        epochs.iter().for_each(|(epoch, start)| state.epochs.prepend(*epoch, *start));
+        state.epochs.truncate_from_start(state.log_start_offset);
+    }
+
+    /// Removes all segments, and continues after the remote records.
+    ///
+    /// # Errors
+    /// When the disk fails.
+    pub async fn start_after_tier(&self, tier: &TierState, now_ms: i64) -> Result<(), LogError> {
+        let mut flushed = self.flushing.lock().await;
+        let mut writer = self.lock_writer().await?;
+        self.start_over(&mut writer, &mut flushed, tier.offsets.end, Some(tier), now_ms).await
+    }
+
+    /// The state at the first local segment; none if the log has no records before it.
+    pub(super) async fn tier_state(&self, now_ms: i64) -> Result<Option<TierState>, LogError> {
+        let offsets = self.log_start_offset()..self.first_base_offset();
+        if offsets.is_empty() {
+            return Ok(None);
+        }
+        let mut epochs = self.leader_epochs();
+        epochs.truncate_from_end(offsets.end);
+        let producers = self.producers_at(offsets.end, now_ms).await?;
+        Ok(Some(TierState { offsets, epochs, producers }))
+    }
+
+    /// The producers at the base offset of a segment. A lost snapshot is rebuilt from the batches.
+    pub(super) async fn producers_at(
+        &self,
+        offset: Offset,
+        now_ms: i64,
+    ) -> Result<ProducerSnapshot, LogError> {
+        let (directory, config, segments, snapshots, unsaved) = {
+            let state = self.lock();
+            let count = floor_index(&state.segments, offset).unwrap_or(0);
+            let snapshots = Vec::from_iter(state.snapshots.offsets.range(..=offset).copied());
+            let unsaved = state.snapshots.unsaved.get(&offset).cloned();
+            let (directory, config) = (Arc::clone(&state.directory), Arc::clone(&state.config));
+            (directory, config, state.segments[..count].to_vec(), snapshots, unsaved)
+        };
+        if let Some(Ok(snapshot)) = unsaved.as_deref().map(ProducerSnapshot::decode) {
+            return Ok(snapshot);
+        }
+        let disk = self.disk.as_ref();
+        let saved = producer_state::load_newest_snapshot(disk, &directory, &[offset]).await;
+        let saved = saved.map_err(|error| self.disk_failed(error))?;
+        if saved.is_some() || segments.is_empty() {
+            return Ok(saved.map(|(_, snapshot)| snapshot).unwrap_or_default());
+        }
+        let load = ProducersLoad {
+            segments: &segments,
+            missing: &[],
+            snapshots: &snapshots,
+            log_end_offset: offset,
+            transactions_missing_from: None,
+            now_ms,
+        };
+        let replay = Loader { disk, directory, config }.load_producers(&load).await;
+        Ok(replay.map_err(|error| self.load_failed(error))?.producers.into())
+    }
+
+    pub(super) async fn save_tier_state(
+        &self,
+        tier: &TierState,
+        writer: &mut Writer,
+        flushed: &mut Flushed,
+    ) -> Result<(), LogError> {
+        // The removed segments may hold the space that the two files need.
+        self.delete_waiting(writer).await?;
+        let (directory, bytes) = (self.directory(), tier.producers.to_bytes());
+        let saved =
+            producer_state::save_snapshot(self.disk.as_ref(), &directory, tier.offsets.end, &bytes);
+        saved.await.map_err(|error| self.disk_failed(error))?;
+        self.save_epochs(&tier.epochs, flushed).await
+    }
+}
+
+impl State {
+    /// Makes an empty log the continuation of remote records.
+    pub(super) fn adopt(&mut self, tier: &TierState, now_ms: i64) {
+        let Range { start, end } = tier.offsets;
+        self.log_start_offset = start.min(end);
+        self.epochs = tier.epochs.clone();
+        self.epochs.truncate_from_start(self.log_start_offset);
+        self.producers.reload(Some((end, tier.producers.clone())), end, now_ms);
+        self.snapshots.offsets.insert(end);
+    }
+}

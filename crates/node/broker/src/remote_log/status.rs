@@ -1,0 +1,283 @@
+//! The findings of tiered storage, for `klamm cluster health` and the console.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::Offset;
+use protocol::sync::lock;
+use protocol::topic_names::REMOTE_LOG_METADATA;
+use storage::directories::TopicIdPartition;
+use tier::{Layout, PartitionName};
+use tracing::{info, warn};
+
+use super::gauges::Operation;
+use super::{RemoteLog, TierError};
+use crate::effective_config::TopicConfigs;
+use crate::findings::{Finding, RaisedFinding};
+use crate::partitions::LocalPartition;
+
+const INTERVAL_MS_MAX: u64 = 5_000;
+/// A disk that fills sooner makes an outage critical.
+const URGENT_SECONDS: u64 = 6 * 3600;
+const CHECK: &str = "remote-storage";
+
+/// The problems of one partition.
+#[derive(Default)]
+pub(super) struct Status {
+    /// The last error of each operation that has not succeeded since.
+    failures: BTreeMap<Operation, String>,
+    /// An offset for which a reader has found no segment.
+    pub(super) gap: Option<Offset>,
+    /// The first object that no record explains, and their number.
+    pub(super) unknown: Option<(String, usize)>,
+}
+
+/// The free space of the log directories at the start of an outage.
+struct Outage {
+    began_ms: u64,
+    usable_bytes: Vec<u64>,
+}
+
+impl Status {
+    /// The leader has nothing left to retry, or this broker does not lead.
+    pub(super) fn end_upkeep(&mut self) {
+        self.failures.retain(|it, _| matches!(it, Operation::Fetch | Operation::Follow));
+    }
+}
+
+impl RemoteLog {
+    /// Counts an operation that has moved these bytes or failed, and logs the changes.
+    pub(super) fn note_outcome(
+        &self,
+        name: &PartitionName,
+        operation: Operation,
+        result: Result<u64, &TierError>,
+    ) {
+        let id = TopicIdPartition { topic_id: name.topic_id, partition: name.partition };
+        let Some(tiered) = lock(&self.tiered).get(&id).cloned() else { return };
+        if matches!(result, Err(TierError::Interrupted)) {
+            return;
+        }
+        tiered.counters.count(operation, result.ok());
+        let failures = &mut tiered.status().failures;
+        match result {
+            Err(TierError::Failed(error))
+                if failures.insert(operation, error.clone()).is_none() =>
+            {
+                warn!("{name}: {operation} has failed: {error}; retrying");
+            }
+            Ok(_) if failures.remove(&operation).is_some() => {
+                info!("{name}: {operation} works again")
+            }
+            _ => {}
+        }
+    }
+
+    /// Keeps the findings current. It probes the store at the start, and while reads fail.
+    pub(super) async fn watch_store(self: Arc<Self>) {
+        let mut raised: Vec<RaisedFinding> = Vec::new();
+        let (mut probe_error, mut outage) = (self.probe().await, None);
+        if let Some(error) = &probe_error {
+            warn!("remote storage is unusable: {error}; segments stay on the local disks");
+        }
+        loop {
+            let partitions = self.tiered_partitions();
+            let mut findings =
+                Vec::from_iter(partitions.iter().flat_map(|it| self.findings_of(it)));
+            findings.extend(self.topic_finding().filter(|_| !partitions.is_empty()));
+            findings
+                .extend(self.outage_finding(&partitions, probe_error.clone(), &mut outage).await);
+            let next = findings.into_iter().map(|it| self.parts.environment.findings.raise(it));
+            drop(std::mem::replace(&mut raised, next.collect()));
+
+            let interval = Duration::from_millis(self.settings().interval_ms.min(INTERVAL_MS_MAX));
+            if self.sleep(interval).await.is_err() {
+                return;
+            }
+            let tiered = Vec::from_iter(partitions.iter().map(|partition| self.tiered(partition)));
+            if probe_error.is_some()
+                || tiered.iter().any(|it| it.status().failures.contains_key(&Operation::Fetch))
+            {
+                probe_error = self.probe().await;
+                // The reader may have left, so no success would end its failure.
+                tiered.iter().for_each(|it| drop(it.status().failures.remove(&Operation::Fetch)));
+            }
+        }
+    }
+
+    async fn probe(&self) -> Option<String> {
+        let prefix = if let Layout::Aiven(aiven) = self.layout() { &*aiven.prefix } else { "" };
+        let listing = self.request(self.parts.store.list(format!("{prefix}klamm-probe")));
+        let listing = tokio::time::timeout(Duration::from_secs(30), listing).await;
+        match listing {
+            Ok(Ok(_) | Err(TierError::Interrupted)) => None,
+            Ok(Err(error)) => Some(error.to_string()),
+            Err(_) => Some("the store does not respond".to_owned()),
+        }
+    }
+
+    async fn outage_finding(
+        &self,
+        partitions: &[Arc<LocalPartition>],
+        mut error: Option<String>,
+        outage: &mut Option<Outage>,
+    ) -> Option<Finding> {
+        let (mut affected, mut lag_bytes) = (Vec::new(), 0);
+        for partition in partitions {
+            let tiered = self.tiered(partition);
+            if partition.is_leader()
+                || partition.log().log_end_offset() > partition.log().local_start_offset()
+            {
+                tiered.status().failures.remove(&Operation::Follow);
+            }
+            let failure =
+                tiered.status().failures.iter().next().map(|(it, error)| format!("{it}: {error}"));
+            if failure.is_some() {
+                error = error.or(failure);
+                affected.push(label(partition));
+                lag_bytes += self.usage(partition).map_or(0, |usage| usage.copy_lag.bytes);
+            }
+        }
+        let Some(error) = error else {
+            *outage = None;
+            return None;
+        };
+        let seconds = self.seconds_until_full(outage).await;
+        let forecast = seconds.map_or_else(String::new, |seconds| {
+            format!(" At the present rate, a log directory is full in {} minutes.", seconds / 60)
+        });
+        Some(Finding {
+            check: CHECK,
+            is_critical: seconds.is_some_and(|seconds| seconds < URGENT_SECONDS),
+            message: format!(
+                "Tiered storage fails on broker {}, and {} MiB wait for their upload.{forecast} The error: {error}",
+                self.local,
+                lag_bytes >> 20
+            ),
+            next_step:
+                "Check the store, its address and the credentials. Segments stay on the local \
+                        disks until they are copied, and the broker retries by itself."
+                    .to_owned(),
+            partitions: affected,
+        })
+    }
+
+    async fn seconds_until_full(&self, outage: &mut Option<Outage>) -> Option<u64> {
+        let mut usable_bytes = Vec::new();
+        for directory in self.parts.partitions.logs().directories() {
+            let space = self.parts.environment.disk.space(directory.path());
+            let space = self.unless_ended(space).await.ok()?;
+            usable_bytes.push(space.map_or(u64::MAX, |space| space.usable_bytes));
+        }
+        let now_ms = self.now_ms();
+        let began = outage
+            .get_or_insert_with(|| Outage { began_ms: now_ms, usable_bytes: usable_bytes.clone() });
+        let seconds = began.usable_bytes.iter().zip(usable_bytes).filter_map(|(before, now)| {
+            let left_ms = (u128::from(now) * u128::from(now_ms - began.began_ms))
+                .checked_div(before.checked_sub(now)?.into());
+            u64::try_from(left_ms? / 1000).ok()
+        });
+        seconds.min()
+    }
+
+    fn findings_of(&self, partition: &LocalPartition) -> Vec<Finding> {
+        let (name, tiered, log) =
+            (partition.topic_partition(), self.tiered(partition), partition.log());
+        let finding = |is_critical, message, next_step| Finding {
+            check: CHECK,
+            is_critical,
+            message,
+            next_step,
+            partitions: vec![label(partition)],
+        };
+        let accept = |end: Offset| {
+            format!(
+                "Otherwise `klamm delete-records` up to offset {end} lets consumers pass, but deletes all earlier records."
+            )
+        };
+        let gap = tiered.status().gap.filter(|offset| *offset >= log.log_start_offset());
+        let found = self.with_segments(partition, |segments, lineage| {
+            let gap =
+                gap.filter(|offset| segments.find(lineage, *offset).is_none()).map(|offset| {
+                    let next =
+                        segments.chain(lineage, offset).next().map(|link| link.offsets.start);
+                    offset..next.unwrap_or(Offset(i64::MAX)).min(log.local_start_offset())
+                });
+            let damaged = segments
+                .damaged()
+                .next()
+                .map(|(it, damage)| (Arc::clone(it), damage.reason.clone()));
+            (gap, damaged)
+        });
+        let (gap, damaged) = found.ok().filter(|_| partition.is_leader()).unwrap_or_default();
+        let gap = gap.map(|gap| {
+            let message = format!(
+                "No remote segment has the offsets {} to {} of {name}.",
+                gap.start,
+                gap.end.plus(-1)
+            );
+            finding(
+                true,
+                message,
+                format!(
+                    "Check whether {REMOTE_LOG_METADATA} has lost records. {}",
+                    accept(gap.end)
+                ),
+            )
+        });
+        let damaged = damaged.map(|(segment, reason)| {
+            let is_lost =
+                segment.offsets.start.max(log.log_start_offset()) < log.local_start_offset();
+            let next_step = match is_lost {
+                true => format!(
+                    "Restore its objects, for example from the bucket's versions. {}",
+                    accept(segment.offsets.end)
+                ),
+                false => "Wait: the broker uploads its local copy again.".to_owned(),
+            };
+            finding(is_lost, format!("The {segment} of {name} is damaged: {reason}."), next_step)
+        });
+        let unknown = tiered.status().unknown.clone().filter(|_| partition.is_leader()).map(
+            |(key, count)| {
+                let message =
+                    format!("No record explains {count} objects of {name}, such as {key}.");
+                finding(
+                    false,
+                    message,
+                    "The broker never deletes them. Remove them if nobody needs them.".to_owned(),
+                )
+            },
+        );
+        [gap, damaged, unknown].into_iter().flatten().collect()
+    }
+
+    fn topic_finding(&self) -> Option<Finding> {
+        let published = self.parts.metadata.current();
+        let config =
+            self.parts.config.of_topic(&REMOTE_LOG_METADATA.parse().ok()?, &published.image).log;
+        let expires =
+            config.retention_ms.is_some() && self.settings().metadata_topic.retention_ms < 0;
+        let (is_critical, message, next_step) = match published.image.topics().by_name(REMOTE_LOG_METADATA) {
+            None => (
+                false,
+                format!("{REMOTE_LOG_METADATA} cannot be created: {}", self.parts.creation.refusal_of(REMOTE_LOG_METADATA)?),
+                "Start more brokers, or lower rlmm.config.remote.log.metadata.topic.replication.factor.".to_owned(),
+            ),
+            Some(_) if config.compact || config.delete && (expires || config.retention_bytes.is_some()) => (
+                true,
+                format!("{REMOTE_LOG_METADATA} can lose records, and with them remote segments."),
+                format!(
+                    "Run `klamm configs --alter --topic {REMOTE_LOG_METADATA} --add-config \
+                     cleanup.policy=delete,retention.ms=-1,retention.bytes=-1`."
+                ),
+            ),
+            Some(_) => return None,
+        };
+        Some(Finding { check: CHECK, is_critical, message, next_step, partitions: Vec::new() })
+    }
+}
+
+fn label(partition: &LocalPartition) -> (String, i32) {
+    (partition.topic_partition().topic.to_string(), partition.id().partition)
+}
