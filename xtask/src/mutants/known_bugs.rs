@@ -65,6 +65,7 @@ const SCRUBBING: Tests = Tests { program: "broker", filter: "node::tests::scrubb
 const GROUP_LOADING: Tests = Tests { program: "broker", filter: "groups::tests::replication::" };
 const REPLACED: Tests = Tests { program: "broker", filter: "replaced_leader::" };
 const LOST_FILES: Tests = Tests { program: "broker", filter: "lost_files::" };
+const TIERING: Tests = Tests { program: "broker", filter: "tiering::" };
 const AWAY: Tests = Tests { program: "broker", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
@@ -191,6 +192,8 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("recovery_trusts_what_no_checksum_covers", "bit rot", STARTUP).not_simulated(),
     bug("scrubbing_trusts_loaded_transaction_indexes", "bit rot", STARTUP).not_simulated(),
     bug("recovery_truncates_at_decayed_batches", "bit rot", RECOVERY).not_simulated(),
+    bug("tiered_bytes_count_twice", "KAFKA-20732", TIERING).not_simulated(),
+    bug("remote_reads_use_only_local_aborts", "Redpanda 7819", TIERING).not_simulated(),
     bug("readers_skip_repairable_gaps", "lost files", LOST_FILES).not_simulated(),
     bug("startup_ignores_the_segment_inventory", "lost files", LOST_FILES).not_simulated(),
     bug("startup_trusts_the_epoch_checkpoint", "bit rot", LOST_FILES).not_simulated(),

@@ -26,6 +26,7 @@ mod secured;
 mod shares;
 mod shutdown;
 mod slow_directory;
+mod tiering;
 mod transactions;
 mod unclean_recovery;
 

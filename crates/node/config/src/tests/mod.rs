@@ -9,6 +9,7 @@ mod rules;
 mod secured_listeners;
 mod security;
 mod standalone;
+mod tiering;
 mod topics;
 mod values;
 

@@ -7,6 +7,7 @@ use crate::testing::requests::reassignment_request;
 use metadata::features::MetadataVersion;
 use net::timers::Timers;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
+use objects::memory::MemoryStore;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
 use protocol::generated::{
@@ -28,6 +29,8 @@ pub(super) struct Machines {
     pub(super) network: MemoryNetwork,
     /// The environment variables of all nodes.
     pub(super) variables: Vec<(String, String)>,
+    /// The store of the nodes that have tiered storage.
+    pub(super) store: MemoryStore,
     disks: Vec<(i32, Arc<SimulatedDisk>)>,
     replaced_disks: usize,
 }
@@ -60,7 +63,13 @@ impl Machines {
         for id in (1..=broker_count).chain([CONTROLLER]) {
             disks.push((id, formatted(id, 0).await));
         }
-        Self { network, variables: Vec::new(), disks, replaced_disks: 0 }
+        Self {
+            network,
+            variables: Vec::new(),
+            store: MemoryStore::default(),
+            disks,
+            replaced_disks: 0,
+        }
     }
 
     /// Gives a machine another disk, which is formatted for the same cluster. Returns the former.
@@ -123,6 +132,7 @@ impl Machines {
         let environment = Environment {
             transport: Arc::new(transport),
             random: Random::from_seed(seed),
+            objects: Some(Arc::new(self.store.clone())),
             ..environment(disk, StoppedClock(wall_ms))
         };
         let (role, listener) = match id {

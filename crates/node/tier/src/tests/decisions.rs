@@ -1,0 +1,156 @@
+//! Look-ups, retention and the replay.
+
+use protocol::wire::Writer;
+
+use super::*;
+use crate::SegmentState::{CopyFinished, CopyStarted, DeleteFinished, DeleteStarted};
+use crate::{Damage, Limits, Lineage, LocalLog, LocalSegment, RemoteMetadata, RemotePartition};
+
+fn partition(segments: impl IntoIterator<Item = RemoteSegment>) -> RemotePartition {
+    let mut partition = RemotePartition::new(name());
+    segments.into_iter().for_each(|segment| partition.put(segment));
+    partition
+}
+
+/// A log from offset 0, whose local segments lie between these offsets.
+fn log(starts: &[(i32, i64)], bounds: &[i64]) -> LocalLog {
+    let local = Offset(bounds[0])..Offset(bounds[bounds.len() - 1]);
+    let segments = bounds.windows(2).map(|it| LocalSegment {
+        offsets: Offset(it[0])..Offset(it[1]),
+        size: 10 * (it[1] - it[0]) as u64,
+        newest_ms: it[1] - 1,
+    });
+    LocalLog {
+        lineage: Lineage::new(epochs(starts).into_iter(), local.clone()),
+        leader_epoch: LeaderEpoch(9),
+        log_start: Offset::ZERO,
+        local_start: local.start,
+        segments: segments.collect(),
+        retention: Limits::default(),
+        now_ms: 100,
+    }
+}
+
+fn obsolete(partition: &RemotePartition, log: &LocalLog) -> Vec<u8> {
+    partition.obsolete(log).map(|segment| segment.id.as_bytes()[15]).collect()
+}
+
+/// Epoch 2 has begun at offset 15, after an unclean election.
+fn diverged() -> (RemotePartition, LocalLog) {
+    let segments = [
+        segment(1, 0..10, &[(0, 0)]),
+        segment(2, 10..20, &[(0, 10)]),
+        segment(3, 20..90, &[(1, 20)]),
+        segment(4, 15..30, &[(2, 15)]),
+    ];
+    (partition(segments), log(&[(0, 0), (2, 15)], &[30, 40]))
+}
+
+#[test]
+fn only_the_records_of_the_logs_own_history_are_found() {
+    let (partition, log) = diverged();
+    let links = partition.chain(&log.lineage, Offset(5));
+    let links =
+        links.map(|it| (it.segment.id.as_bytes()[15], it.offsets.start.0..it.offsets.end.0));
+    assert_eq!(Vec::from_iter(links), [(1, 5..10), (2, 10..15), (4, 15..30)]);
+    assert_eq!(partition.intact_end(&log.lineage, Offset(30)), Offset(30));
+}
+
+#[test]
+fn an_ended_history_is_deleted_once_the_log_has_expired() {
+    let (partition, mut log) = diverged();
+    (log.retention.ms, log.log_start) = (Some(5), Offset(15));
+    assert_eq!(obsolete(&partition, &log), [1]);
+    log.log_start = partition.retained_start(&log);
+    assert_eq!((log.log_start, obsolete(&partition, &log)), (Offset(30), vec![1, 2, 4, 3]));
+}
+
+#[test]
+fn no_byte_counts_twice_towards_retention() {
+    let failed = RemoteSegment { state: CopyStarted, ..segment(9, 10..20, &[(0, 10)]) };
+    let overlapping = [(1, 0..10), (2, 10..20), (3, 15..30)]
+        .map(|(id, it)| segment(id, it.clone(), &[(0, it.start)]));
+    let partition = partition(overlapping.into_iter().chain([failed]));
+    let mut log = log(&[(0, 0)], &[5, 15, 30, 40]);
+    for bytes in 0..=400 {
+        log.retention.bytes = Some(bytes);
+        let kept_bytes = 10 * (40 - partition.retained_start(&log).0) as u64;
+        assert!(kept_bytes >= bytes && (bytes > 200 || kept_bytes < 400), "{bytes}: {kept_bytes}");
+    }
+}
+
+#[test]
+fn the_start_follows_deletions_but_not_a_gap_in_the_metadata() {
+    let (mut partition, log) =
+        (partition([segment(2, 10..20, &[(0, 10)])]), log(&[(0, 0)], &[20, 30]));
+    assert_eq!(partition.retained_start(&log), Offset(0));
+    let unfinished = RemoteSegment { state: CopyStarted, ..segment(1, 0..10, &[(0, 0)]) };
+    assert!(partition.is_only_copy(&log, &unfinished));
+    partition.put(segment(1, 0..10, &[(0, 0)]));
+    assert!(!partition.is_only_copy(&log, &unfinished));
+    partition.put(RemoteSegment { state: DeleteStarted, ..unfinished });
+    assert_eq!(partition.retained_start(&log), Offset(10));
+}
+
+#[test]
+fn a_damaged_segment_is_deleted_only_after_its_replacement() {
+    let (mut partition, log) =
+        (partition([segment(1, 0..10, &[(0, 0)])]), log(&[(0, 0)], &[0, 10, 20]));
+    partition.set_damage(Uuid::from_u128(1), Some(Damage { piece: None, reason: String::new() }));
+    assert_eq!(partition.intact_end(&log.lineage, Offset(0)), Offset(0));
+    assert_eq!(obsolete(&partition, &log), [0; 0]);
+    partition.put(segment(2, 0..10, &[(0, 0)]));
+    assert_eq!(obsolete(&partition, &log), [1]);
+}
+
+#[test]
+fn lost_epochs_are_taken_from_the_latest_history() {
+    let (partition, _) = diverged();
+    let earlier = partition.earlier_epochs(&log(&[(3, 30)], &[30, 40]).lineage, Offset(0));
+    assert_eq!(earlier, epochs(&[(2, 15), (0, 10), (0, 0)]));
+}
+
+#[test]
+fn a_segment_is_copied_when_it_is_closed_stable_and_past_one_lag() {
+    let log = log(&[(0, 0)], &[0, 10, 20, 30, 40]);
+    for (last_stable, ms, bytes, expected) in [
+        (40, Some(0), None, 30),
+        (29, Some(0), None, 20),
+        (40, Some(85), None, 10),
+        (40, Some(85), Some(200), 20),
+        (40, None, None, 5),
+    ] {
+        let end = log.copyable_end(Offset(5), Offset(last_stable), Limits { ms, bytes });
+        assert_eq!(end, Offset(expected), "{last_stable} {ms:?} {bytes:?}");
+    }
+}
+
+#[test]
+fn the_replay_ignores_repeated_and_stale_records_and_survives_a_snapshot() {
+    let mut metadata = RemoteMetadata::new(Uuid::from_u128(5), 3);
+    for (state, expected) in [
+        (CopyFinished, None),
+        (CopyStarted, Some(CopyStarted)),
+        (CopyFinished, Some(CopyFinished)),
+        (CopyStarted, Some(CopyFinished)),
+        (DeleteFinished, Some(CopyFinished)),
+        (DeleteStarted, Some(DeleteStarted)),
+        (CopyFinished, Some(DeleteStarted)),
+        (DeleteFinished, None),
+    ] {
+        let mut value = Writer::new();
+        RemoteSegment { state, ..segment(1, 0..10, &[(0, 0)]) }
+            .record(&name())
+            .encode_frame(&mut value, 0)
+            .unwrap();
+        metadata.apply(value.buffer()).unwrap();
+        assert!(metadata.apply(&value.buffer()[..20]).is_err());
+        let mut snapshot = metadata.to_snapshot().unwrap();
+        let restored = RemoteMetadata::from_snapshot(&snapshot).unwrap();
+        assert_eq!(restored.to_snapshot().unwrap(), snapshot);
+        let found = restored.get(name().topic_id, 0).and_then(|it| it.get(Uuid::from_u128(1)));
+        assert_eq!(found.map(|it| it.state), expected, "{state:?}");
+        snapshot[20] ^= 1;
+        assert!(RemoteMetadata::from_snapshot(&snapshot).is_err());
+    }
+}
