@@ -76,6 +76,11 @@ config: {}
 # A level, or levels per module, such as "info,broker=debug".
 logLevel: info
 
+tieredStorage:
+  # klamm.remote.storage.url for all nodes, such as s3://BUCKET/PREFIX?region=REGION. Enables tiered storage.
+  # Credentials come from a Secret in extraEnvFrom, or from the identity of the service account.
+  url: ""
+
 rack:
   # The pod label that holds broker.rack. Kubernetes 1.35 and later copy topology.kubernetes.io/zone from the machine.
   podLabel: ""

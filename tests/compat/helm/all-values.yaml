@@ -15,6 +15,7 @@ controllers:
   persistence: {enabled: false}
   affinity: {podAntiAffinity: {}}
 config: {auto.create.topics.enable: false, group.initial.rebalance.delay.ms: 0, min.insync.replicas: 1, text: "a\\b\nc"}
+tieredStorage: {url: "s3://bucket/prefix?region=eu-west-1&sse=aws:kms"}
 rack: {podLabel: topology.kubernetes.io/zone}
 tls: {existingSecret: tls, clientAuth: requested}
 sasl: {existingSecret: users}

@@ -22,6 +22,8 @@ REJECTED = [
     ("config cannot set ssl.keystore.location", {"config": {"ssl.keystore.location": "x"}, "tls": {"existingSecret": "tls"}}),
     ("log.roll.ms", {"config": {"log.roll.ms": 2**63 - 1}}),
     ("must not contain a tag", {"image": {"repository": "registry.example:5000/klamm:1.0"}}),
+    ("tieredStorage", {"tieredStorage": {"url": "s3://key:secret@bucket"}}),
+    ("config cannot set klamm.remote", {"config": {"klamm.remote.storage.url": "s3://a"}, "tieredStorage": {"url": "s3://b"}}),
     ("only one of rack", {"rack": {"podLabel": "zone", "names": ["a"]}}),
     ("tls.clientAuth needs", {"tls": {"clientAuth": "required"}}),
     ("in clear text", {"sasl": {"existingSecret": "users"}}),
@@ -88,6 +90,8 @@ def check_all_values() -> None:
     expect("missing settings", settings - lines, set())
     expect("annotations", list(find(objects, "Service", "external-2")["metadata"]["annotations"].values()), ["kafka-2.example"])
     for component in ("broker", "controller"):
+        properties = find(objects, "ConfigMap", component)["data"]["server.properties"].splitlines()
+        expect(f"the store of a {component}", f"klamm.remote.storage.url={values['tieredStorage']['url']}" in properties, True)
         labels = find(objects, "StatefulSet", component)["spec"]["template"]["metadata"]["labels"]
         for selecting in (find(objects, "PodDisruptionBudget", component), find(objects, "PodMonitor", "klamm")):
             expect(selecting, selecting["spec"]["selector"]["matchLabels"].items() <= labels.items(), True)

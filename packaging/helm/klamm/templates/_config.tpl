@@ -56,6 +56,11 @@ config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfig
 config.providers.directory.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
 config.providers.directory.param.allowed.paths: /run/klamm
 
+{{- /* Controllers need it to accept tiered topics. The parent is missing after --reuse-values from an older chart. */}}
+{{- with ($values.tieredStorage).url }}
+klamm.remote.storage.url: {{ quote . }}
+{{- end }}
+
 {{- if $values.tls.existingSecret }}
 {{ include "klamm.stores" . }}
 {{- range $forNodes }}
