@@ -37,7 +37,7 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
         broker.rack = metadata.node(broker.id).and_then(|node| node.rack.clone());
     }
     let stalled = caller.groups.stalled();
-    Ok(Json(json!({
+    let mut overview = json!({
         "clusterId": topology.cluster_id,
         "isStale": caller.monitor.subscribe().borrow().error.is_some(),
         "findings": rows.collect::<Vec<_>>(),
@@ -50,7 +50,11 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
         "rates": details.rates.cluster,
         "gaps": details.gaps,
         "command": caller.settings.command("cluster health", &[]),
-    })))
+    });
+    if let Some(usage) = details.snapshot.tier_usage() {
+        overview["tieredStorage"] = usage.to_json();
+    }
+    Ok(Json(overview))
 }
 
 pub(super) async fn events(caller: Caller) -> Response {

@@ -12,7 +12,7 @@ import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { get } from "../lib/api.js";
 import { h, text, withCommas } from "../lib/dom.js";
-import { UNKNOWN, bytes, count, rate, sentence } from "../lib/format.js";
+import { UNKNOWN, bytes, count, countOf, rate, sentence } from "../lib/format.js";
 import { session } from "../lib/session.js";
 
 /** @import { Broker } from "../components/broker.js" */
@@ -32,6 +32,16 @@ import { session } from "../lib/session.js";
  * @property {number} partitionCount
  * @property {Sample[]} rates
  * @property {string} command
+ * @property {TierUsage} [tieredStorage] Only if a broker has tiered storage.
+ */
+
+/**
+ * @typedef {object} TierUsage
+ * @property {number} partitionCount
+ * @property {number} localBytes
+ * @property {number} remoteBytes
+ * @property {number} uploadLagBytes
+ * @property {number} uploadLagSegmentCount
  */
 
 /** @typedef {{ id: number, role: string, isDown: boolean, lag: string | null }} Member */
@@ -124,7 +134,7 @@ function stalledNotice({ stalledGroups, stalledGroupCount }) {
 }
 
 /** @param {Overview} overview */
-function figures({ brokers, topicCount, partitionCount }) {
+function figures({ brokers, topicCount, partitionCount, tieredStorage }) {
   const disks = brokers.flatMap((broker) => broker.disks ?? []);
   const stored = disks.length > 0 ? disks.reduce((sum, disk) => sum + disk.logBytes, 0) : null;
   const isComplete = brokers.every((broker) => broker.disks?.every((disk) => !disk.isOffline));
@@ -133,7 +143,19 @@ function figures({ brokers, topicCount, partitionCount }) {
     { label: "Topics", value: count(topicCount) },
     { label: "Partitions", value: count(partitionCount) },
     { label: "Stored", value: bytes(stored), note: isComplete ? "all replicas" : "incomplete" },
+    ...(tieredStorage ? tierFigures(tieredStorage) : []),
   ]);
+}
+
+/** @param {TierUsage} usage */
+function tierFigures(usage) {
+  const partitions = countOf(usage.partitionCount, "partition");
+  const segments = countOf(usage.uploadLagSegmentCount, "segment");
+  return [
+    { label: "Tiered, local", value: bytes(usage.localBytes), note: "leaders only" },
+    { label: "Tiered, remote", value: bytes(usage.remoteBytes), note: partitions },
+    { label: "Upload lag", value: bytes(usage.uploadLagBytes), note: segments },
+  ];
 }
 
 /** @param {Overview} overview */

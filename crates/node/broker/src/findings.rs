@@ -2,7 +2,7 @@
 //!
 //! A part of the node calls `environment.findings.raise` and keeps the guard while the problem
 //! lasts. Tools read the findings with DescribeConfigs, as the read-only broker key `KEY`, so
-//! Kafka's protocol is unchanged.
+//! Kafka's protocol is unchanged. The totals of tiered storage are read in the same way.
 //!
 //! Invariant: a report is bounded, however many partitions are affected.
 
@@ -14,6 +14,8 @@ use serde_json::json;
 
 /// A request that names this key gets one entry per finding, with a JSON object as its value.
 pub(crate) const KEY: &str = "klamm.findings";
+/// A request that names this key gets one JSON object, if the broker has tiered storage.
+pub(crate) const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 // The checks that are about an application.
 pub(crate) const QUEUE_BLOCKED: &str = "queue-blocked";
 pub(crate) const DEAD_LETTERS_DROPPED: &str = "dead-letters-dropped";
@@ -37,9 +39,22 @@ pub(crate) struct Finding {
     pub partitions: Vec<(String, i32)>,
 }
 
+/// The totals over the tiered partitions that a broker leads.
+#[derive(Debug, Clone, Copy, Default)]
+pub(crate) struct TierUsage {
+    pub partition_count: u64,
+    pub local_bytes: u64,
+    pub remote_bytes: u64,
+    pub upload_lag_bytes: u64,
+    pub upload_lag_segment_count: u64,
+}
+
 /// The current findings of a node; clones share them.
 #[derive(Debug, Clone, Default)]
-pub struct Findings(Arc<Mutex<BTreeMap<u64, Finding>>>);
+pub struct Findings {
+    raised: Arc<Mutex<BTreeMap<u64, Finding>>>,
+    tier_usage: Arc<Mutex<Option<TierUsage>>>,
+}
 
 /// Withdraws its finding when it is dropped.
 #[derive(Debug)]
@@ -51,21 +66,38 @@ pub(crate) struct RaisedFinding {
 
 impl Findings {
     pub(crate) fn raise(&self, finding: Finding) -> RaisedFinding {
-        let mut raised = lock(&self.0);
+        let mut raised = lock(&self.raised);
         let id = raised.last_key_value().map_or(0, |(id, _)| id + 1);
         raised.insert(id, finding);
         RaisedFinding { findings: self.clone(), id }
     }
 
+    pub(crate) fn publish_tier_usage(&self, usage: TierUsage) {
+        *lock(&self.tier_usage) = Some(usage);
+    }
+
+    /// The value of [`TIER_USAGE_KEY`].
+    pub(crate) fn tier_usage_report(&self) -> Option<String> {
+        let usage = (*lock(&self.tier_usage))?;
+        let object = json!({
+            "partitionCount": usage.partition_count,
+            "localBytes": usage.local_bytes,
+            "remoteBytes": usage.remote_bytes,
+            "uploadLagBytes": usage.upload_lag_bytes,
+            "uploadLagSegmentCount": usage.upload_lag_segment_count,
+        });
+        Some(object.to_string())
+    }
+
     /// The number of problems of the node itself.
     pub(crate) fn count(&self) -> usize {
         let is_own = |it: &&Finding| ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED].contains(&it.check);
-        lock(&self.0).values().filter(is_own).count()
+        lock(&self.raised).values().filter(is_own).count()
     }
 
     /// The findings, oldest first.
     pub(crate) fn current(&self) -> Vec<Finding> {
-        lock(&self.0).values().cloned().collect()
+        lock(&self.raised).values().cloned().collect()
     }
 
     /// The values of [`KEY`].
@@ -100,7 +132,7 @@ impl Finding {
 
 impl Drop for RaisedFinding {
     fn drop(&mut self) {
-        lock(&self.findings.0).remove(&self.id);
+        lock(&self.findings.raised).remove(&self.id);
     }
 }
 
@@ -125,5 +157,14 @@ mod tests {
         assert!(report.last().unwrap().contains("5 more"));
         raised.truncate(1);
         assert_eq!(findings.report().len(), 1);
+    }
+
+    #[test]
+    fn the_usage_of_tiered_storage_is_reported_once_it_is_published() {
+        let findings = Findings::default();
+        assert_eq!(findings.tier_usage_report(), None);
+        findings.publish_tier_usage(TierUsage { remote_bytes: 7, ..TierUsage::default() });
+        assert!(findings.tier_usage_report().unwrap().contains(r#""remoteBytes":7"#));
+        assert_eq!((findings.count(), findings.report().len()), (0, 0));
     }
 }

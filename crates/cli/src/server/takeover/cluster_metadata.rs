@@ -20,7 +20,9 @@ pub(super) fn check(config: &BrokerConfig, report: &mut Report) -> Option<Metada
     let area = &mut report.of("metadata");
     match source::of_directory(&config.node.metadata_log_dir, Contradictions::Fail) {
         Ok(reader) if reader.image().features().metadata_version().is_some() => {
-            judge(reader.image(), area);
+            // A controller needs no store.
+            let lacks_store = config.node.roles.broker && config.remote_store.is_none();
+            judge(reader.image(), lacks_store, area);
             return Some(reader.image().clone());
         }
         Ok(_) => area.unchecked("the metadata log has no records yet"),
@@ -31,9 +33,9 @@ pub(super) fn check(config: &BrokerConfig, report: &mut Report) -> Option<Metada
     None
 }
 
-fn judge(image: &MetadataImage, area: &mut Area<'_>) {
+fn judge(image: &MetadataImage, lacks_store: bool, area: &mut Area<'_>) {
     check_features(image, area);
-    check_topics(image, area);
+    check_topics(image, lacks_store, area);
     for broker in image.cluster().brokers().filter(|broker| broker.is_migrating_zk_broker) {
         area.warning(format_args!(
             "broker {} still uses ZooKeeper; finish the migration with Apache Kafka first",
@@ -76,12 +78,12 @@ fn check_features(image: &MetadataImage, area: &mut Area<'_>) {
     area.ok(format_args!("feature levels: {}", supported.join(", ")));
 }
 
-fn check_topics(image: &MetadataImage, area: &mut Area<'_>) {
+fn check_topics(image: &MetadataImage, lacks_store: bool, area: &mut Area<'_>) {
     let mut tiered = Vec::new();
     let topics = image.configs().resources().filter(|(it, _)| it.kind == ResourceKind::TOPIC);
     for (topic, values) in topics {
         let is_tiered = values.get("remote.storage.enable");
-        if is_tiered.is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
+        if lacks_store && is_tiered.is_some_and(|value| value.trim().eq_ignore_ascii_case("true")) {
             tiered.push(topic.name.as_str());
         }
         for warning in topic_warnings(&topic.name, values) {
@@ -92,8 +94,8 @@ fn check_topics(image: &MetadataImage, area: &mut Area<'_>) {
         let more =
             if count > NAMED_MAX { format!(", ... ({count} topics)") } else { String::new() };
         area.warning(format_args!(
-            "tiered storage is not served, so the remote segments of these topics cannot be read: \
-             {}{more}",
+            "tiered storage is not enabled on this broker, so the remote segments of these topics \
+             cannot be read: {}{more}",
             tiered[..count.min(NAMED_MAX)].join(", ")
         ));
     }
@@ -131,7 +133,7 @@ mod tests {
         for record in &records {
             image.replay(record).unwrap();
         }
-        judge(&image, &mut report.of("m"));
+        judge(&image, true, &mut report.of("m"));
         let text = report.text();
         for expected in [
             "REFUSED   m: the feature level group.version=9 is not supported\n",
@@ -141,5 +143,8 @@ mod tests {
         ] {
             assert!(text.contains(expected), "{expected}: {text}");
         }
+        let mut with_store = Report::default();
+        judge(&image, false, &mut with_store.of("m"));
+        assert!(!with_store.text().contains("cannot be read"));
     }
 }

@@ -171,12 +171,20 @@ mod tests {
 
     #[test]
     fn all_refused_keys_are_listed() {
-        let keys = ["num.partitions", "remote.log.storage.system.enable", "authorizer.class.name"];
-        let (lines, config) =
-            refusals(&format!("{}=x\n{}=true\n{}=a.B", keys[0], keys[1], keys[2]));
+        let keys = ["num.partitions", "create.topic.policy.class.name", "authorizer.class.name"];
+        let (lines, config) = refusals(&format!("{}=x\n{}=a.C\n{}=a.B", keys[0], keys[1], keys[2]));
         assert_eq!(lines.len(), keys.len(), "{lines:?}");
-        assert!(lines.iter().zip(keys).all(|(line, key)| line.contains(key)), "{lines:?}");
+        assert!(keys.iter().all(|key| lines.iter().any(|line| line.contains(key))), "{lines:?}");
         assert_eq!(config.unwrap().node.metadata_log_dir.to_str(), Some("/d\u{e4}ta"));
+    }
+
+    #[test]
+    fn tiered_storage_is_refused_only_without_a_store() {
+        let (lines, _) = refusals("remote.log.storage.system.enable=true");
+        assert!(matches!(&lines[..], [line] if line.contains("storage needs")), "{lines:?}");
+        let (lines, config) = refusals("klamm.remote.storage.url=file:///tier");
+        assert!(lines.is_empty(), "{lines:?}");
+        assert!(config.unwrap().remote_store.is_some());
     }
 
     #[test]

@@ -63,14 +63,14 @@ fn a_secured_node_is_checked_while_it_runs_and_nothing_is_changed() {
         "listener.name.controller.ssl.truststore.password=hunter2",
         "listener.name.controller.ssl.truststore.type=JKS",
         "authorizer.class.name=com.example.Authorizer",
-        "remote.log.storage.system.enable=true",
+        "create.topic.policy.class.name=com.example.Policy",
         "log.retention.huors=1",
         "log.dirs=data,new",
     ];
     let refused = check_node(&stage, &overrides.map(|it| ["--override", it]).concat());
     assert_eq!(refused.code, Some(2), "{refused:?}");
     assert_has(&refused, "REFUSED", "com.example.Authorizer");
-    assert_has(&refused, "REFUSED", "remote.log.storage.system.enable");
+    assert_has(&refused, "REFUSED", "create.topic.policy.class.name");
     assert_has(&refused, "REFUSED", "load trust store missing.jks");
     assert_has(&refused, "REFUSED", "new has no meta.properties");
     assert_has(&refused, "REFUSED", "expired on");

@@ -9,7 +9,8 @@
 //! - A resource that is named several times for the same keys is described once; Kafka describes it
 //!   each time. Resources beyond the [`Limits`] of one request are INVALID_REQUEST.
 //! - Loggers have the level that holds for them, and nothing else (KIP-412).
-//! - A broker adds its [`findings`] only if the request names their key.
+//! - A broker adds its [`findings`], or its usage of tiered storage, only if the request names the
+//!   key.
 
 #[cfg(test)]
 #[path = "32_describe_configs/tests.rs"]
@@ -155,8 +156,15 @@ fn describe_broker(
     match name.parse::<i32>() {
         Ok(id) if id == own => {
             let mut entries = config.describe_broker();
-            if asked.configuration_keys.iter().flatten().any(|key| key == findings::KEY) {
-                entries.extend(node.environment.findings.report().into_iter().map(finding_entry));
+            let is_named =
+                |key: &str| asked.configuration_keys.iter().flatten().any(|it| it == key);
+            if is_named(findings::KEY) {
+                let values = node.environment.findings.report().into_iter();
+                entries.extend(values.map(|value| report_entry(findings::KEY, value)));
+            }
+            if is_named(findings::TIER_USAGE_KEY) {
+                let value = node.environment.findings.tier_usage_report();
+                entries.extend(value.map(|value| report_entry(findings::TIER_USAGE_KEY, value)));
             }
             Ok(entries)
         }
@@ -169,9 +177,9 @@ fn describe_broker(
     }
 }
 
-fn finding_entry(value: String) -> ConfigEntry {
+fn report_entry(key: &str, value: String) -> ConfigEntry {
     ConfigEntry {
-        name: findings::KEY.to_owned(),
+        name: key.to_owned(),
         value: Some(value),
         source: ConfigSource::Default,
         is_sensitive: false,

@@ -14,7 +14,7 @@ use tracing::{info, warn};
 use super::gauges::Operation;
 use super::{RemoteLog, TierError};
 use crate::effective_config::TopicConfigs;
-use crate::findings::{Finding, RaisedFinding};
+use crate::findings::{Finding, RaisedFinding, TierUsage};
 use crate::partitions::LocalPartition;
 
 const INTERVAL_MS_MAX: u64 = 5_000;
@@ -83,6 +83,7 @@ impl RemoteLog {
         }
         loop {
             let partitions = self.tiered_partitions();
+            self.parts.environment.findings.publish_tier_usage(self.total_usage(&partitions));
             let mut findings =
                 Vec::from_iter(partitions.iter().flat_map(|it| self.findings_of(it)));
             findings.extend(self.topic_finding().filter(|_| !partitions.is_empty()));
@@ -250,6 +251,20 @@ impl RemoteLog {
             },
         );
         [gap, damaged, unknown].into_iter().flatten().collect()
+    }
+
+    /// Omits the partitions that this broker does not lead, or whose metadata it has not loaded.
+    fn total_usage(&self, partitions: &[Arc<LocalPartition>]) -> TierUsage {
+        let mut total = TierUsage::default();
+        for partition in partitions {
+            let Some(usage) = self.usage(partition) else { continue };
+            total.partition_count += 1;
+            total.local_bytes += partition.log().size_bytes();
+            total.remote_bytes += usage.remote.bytes;
+            total.upload_lag_bytes += usage.copy_lag.bytes;
+            total.upload_lag_segment_count += usage.copy_lag.segment_count;
+        }
+        total
     }
 
     fn topic_finding(&self) -> Option<Finding> {

@@ -1,7 +1,8 @@
 //! The problems that a Klamm broker reports about itself, such as a damaged segment.
 //!
 //! They are the values of a read-only broker configuration. Apache Kafka does not know the key, and
-//! returns none. The same request tells whether the broker can validate schemas.
+//! returns none. The same request tells whether the broker can validate schemas, and its usage of
+//! tiered storage.
 
 use anyhow::{Context, Result, bail};
 use client::TopicPartition;
@@ -13,21 +14,26 @@ use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use serde_json::Value;
 
+use super::TierUsage;
 use super::findings::{Finding, Severity};
 
 const BROKER: i8 = 4;
 const KEY: &str = "klamm.findings";
 const REGISTRY_KEY: &str = "confluent.schema.registry.url";
+const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 
-/// Returns the findings, and whether the broker has a schema registry.
-pub(super) async fn describe(
-    probe: &Probe,
-    (id, address): (i32, &Address),
-) -> Result<(Vec<Finding>, bool)> {
+/// What a broker reports about itself.
+pub(super) struct Description {
+    pub(super) findings: Vec<Finding>,
+    pub(super) has_schema_registry: bool,
+    pub(super) tier_usage: Option<TierUsage>,
+}
+
+pub(super) async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string().into(),
-        configuration_keys: Some(vec![KEY.into(), REGISTRY_KEY.into()]),
+        configuration_keys: Some(vec![KEY.into(), REGISTRY_KEY.into(), TIER_USAGE_KEY.into()]),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
     let response = probe.send(address, &request).await?;
@@ -38,9 +44,12 @@ pub(super) async fn describe(
     let entries = result.configs.iter().filter(|entry| entry.name == KEY);
     let findings = entries.map(|entry| parse(id, entry.value.as_deref()?));
     // A key that is set but unknown has no type.
-    let has_registry =
+    let has_schema_registry =
         result.configs.iter().any(|it| it.name == REGISTRY_KEY && it.config_type > 0);
-    Ok((findings.collect::<Option<_>>().context("a finding is malformed")?, has_registry))
+    let findings = findings.collect::<Option<Vec<_>>>().context("a finding is malformed")?;
+    let tier_usage = result.configs.iter().find(|entry| entry.name == TIER_USAGE_KEY);
+    let tier_usage = tier_usage.and_then(|entry| TierUsage::parse(entry.value.as_deref()?));
+    Ok(Description { findings, has_schema_registry, tier_usage })
 }
 
 fn parse(broker_id: i32, json: &str) -> Option<Finding> {

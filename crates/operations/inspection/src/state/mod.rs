@@ -8,6 +8,7 @@ mod broker_findings;
 pub mod findings;
 mod log_dirs;
 mod snapshot;
+mod tier_usage;
 mod topology;
 mod transactions;
 mod transfers;
@@ -18,6 +19,7 @@ use client::probe::join_all;
 
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
 pub use snapshot::{BrokerReport, Snapshot};
+pub use tier_usage::TierUsage;
 pub use topology::{Broker, PartitionState, Topology};
 pub use transactions::{
     CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at, require_all_ids,

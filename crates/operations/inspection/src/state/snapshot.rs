@@ -13,7 +13,7 @@ use protocol::generated::{ListPartitionReassignmentsRequest, MetadataRequest};
 
 use super::findings::Finding;
 use super::{
-    Collected, Destination, LogDir, OpenTransaction, Topology, Transactions, Transfer,
+    Collected, Destination, LogDir, OpenTransaction, TierUsage, Topology, Transactions, Transfer,
     broker_findings, collected, join_all, log_dirs, measure_transfers, transactions,
 };
 use crate::quorum::QuorumState;
@@ -43,6 +43,8 @@ pub struct BrokerReport {
     pub findings: Collected<Vec<Finding>>,
     /// Whether it uses `confluent.schema.registry.url`.
     pub has_schema_registry: bool,
+    /// None without tiered storage, and for Apache Kafka.
+    pub tier_usage: Option<TierUsage>,
     pub log_dirs: Collected<Vec<LogDir>>,
     /// The reason why its open transactions are not all known.
     pub producers_error: Option<String>,
@@ -121,6 +123,12 @@ impl Snapshot {
             transactions,
         })
     }
+
+    /// The sum over the brokers that report their usage of tiered storage; none if no broker does.
+    pub fn tier_usage(&self) -> Option<TierUsage> {
+        let reports = self.reports.values().flatten();
+        reports.filter_map(|report| report.tier_usage).reduce(TierUsage::plus)
+    }
 }
 
 async fn report(
@@ -133,14 +141,15 @@ async fn report(
     let local = async {
         let log_dirs = log_dirs::describe(probe, address, &BTreeSet::new()).await?;
         let idle = transactions::idle_at(probe, topology, broker, idle_since_ms).await;
-        let findings = collected(broker_findings::describe(probe, broker).await);
-        anyhow::Ok((log_dirs, idle, findings))
+        let described = collected(broker_findings::describe(probe, broker).await);
+        anyhow::Ok((log_dirs, idle, described))
     };
     let (local, quorum) = tokio::join!(local, QuorumState::describe(probe, address));
-    let (log_dirs, (idle, producers_error), findings) = local?;
+    let (log_dirs, (idle, producers_error), described) = local?;
     let report = BrokerReport {
-        has_schema_registry: findings.as_ref().is_ok_and(|(_, has_registry)| *has_registry),
-        findings: findings.map(|(findings, _)| findings),
+        has_schema_registry: described.as_ref().is_ok_and(|it| it.has_schema_registry),
+        tier_usage: described.as_ref().ok().and_then(|it| it.tier_usage),
+        findings: described.map(|it| it.findings),
         log_dirs: log_dirs.map_err(|code| Exception::of_code(code.0, None).message),
         producers_error,
         quorum,

@@ -8,7 +8,7 @@ use protocol::Uuid;
 
 use super::*;
 use crate::quorum::QuorumReplica;
-use crate::state::{Broker, Topology, Transactions, Transfer};
+use crate::state::{Broker, TierUsage, Topology, Transactions, Transfer};
 
 const GIB: u64 = 1 << 30;
 
@@ -36,6 +36,7 @@ fn healthy() -> Snapshot {
         findings: Ok(Vec::new()),
         log_dirs: Ok(vec![directory]),
         has_schema_registry: false,
+        tier_usage: None,
         producers_error: None,
         quorum: quorum.clone(),
     };
@@ -96,6 +97,22 @@ fn brokers_without_a_schema_registry_are_named_if_others_have_one() {
         check(|it| report(it, 2).has_schema_registry = true, &["schema-validation-partial"]);
     assert!(found[0].message.contains(": 1, 3. "));
     check(|it| (1..=3).for_each(|id| report(it, id).has_schema_registry = true), &[]);
+}
+
+#[test]
+fn the_usage_of_tiered_storage_is_summed_over_the_brokers_that_report_it() {
+    let usage = |factor: usize| TierUsage {
+        partition_count: factor,
+        local_bytes: 2 * factor as u64,
+        remote_bytes: 3 * factor as u64,
+        upload_lag_bytes: 4 * factor as u64,
+        upload_lag_segment_count: 5 * factor,
+    };
+    let mut snapshot = healthy();
+    assert_eq!(snapshot.tier_usage(), None);
+    report(&mut snapshot, 1).tier_usage = Some(usage(1));
+    report(&mut snapshot, 3).tier_usage = Some(usage(10));
+    assert_eq!(snapshot.tier_usage(), Some(usage(11)));
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::io;
 
 use inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
 use inspection::quorum::{Quorum, QuorumState};
-use inspection::{LogDir, Snapshot};
+use inspection::{LogDir, Snapshot, TierUsage};
 use serde_json::{Value, json};
 use terminal::Style;
 use terminal::json_line::{Object, array};
@@ -38,7 +38,10 @@ pub(super) fn print(
     out: &mut dyn Output,
 ) -> io::Result<()> {
     if let Some(objects) = out.objects() {
-        let report = object(snapshot, findings, now_ms);
+        let mut report = object(snapshot, findings, now_ms);
+        if let Some(usage) = snapshot.tier_usage() {
+            report = report.with("tieredStorage", usage.to_json());
+        }
         return objects.print(report.with("connectWorker", worker.map(Worker::json)));
     }
     writeln!(out, "Cluster {}: {}", snapshot.topology.cluster_id, status(findings))?;
@@ -113,10 +116,22 @@ fn summary(snapshot: &Snapshot) -> String {
          Partitions:        {} in {}\n\
          \x20                  {offline} offline, {under_min_isr} under min ISR, \
          {under_replicated} under-replicated\n\
-         Reassignments:     {}\n",
+         Reassignments:     {}\n{}",
         snapshot.topology.partitions.len(),
         count_of(topic_count(snapshot), "topic"),
         reassignments.map_or_else(|_| "unknown".to_owned(), |all| all.len().to_string()),
+        snapshot.tier_usage().map(tier_line).unwrap_or_default(),
+    )
+}
+
+fn tier_line(usage: TierUsage) -> String {
+    format!(
+        "Tiered storage:    {}, {} local, {} remote, upload lag {} in {}\n",
+        count_of(usage.partition_count, "partition"),
+        bytes(usage.local_bytes),
+        bytes(usage.remote_bytes),
+        bytes(usage.upload_lag_bytes),
+        count_of(usage.upload_lag_segment_count, "segment"),
     )
 }
 
@@ -251,4 +266,23 @@ fn voter_table(quorum: &Quorum) -> Table {
         Column::new("msSinceLastFetch", "LAST-FETCH", Width::Fixed(0)),
     ];
     Table { layout: Layout::HEADED, columns, rows: rows.collect() }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_usage_of_tiered_storage_takes_one_line() {
+        let usage = TierUsage {
+            partition_count: 3,
+            local_bytes: 2 << 30,
+            remote_bytes: 5 << 40,
+            upload_lag_bytes: 1 << 20,
+            upload_lag_segment_count: 1,
+        };
+        let expected = "Tiered storage:    3 partitions, 2.0 GiB local, 5.0 TiB remote, \
+                        upload lag 1.0 MiB in 1 segment\n";
+        assert_eq!(tier_line(usage), expected);
+    }
 }
