@@ -13,7 +13,7 @@ use crate::workspace;
 
 const TARGET: &str = "target/replay";
 
-/// Runs `sim --cluster`, or `sim --streams` if the arguments start with that option, in two
+/// Runs `sim --cluster`, or `--streams` or `--tier` if the arguments start with that option, in two
 /// processes, and compares their output.
 ///
 /// # Errors
@@ -22,10 +22,10 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let mut build = workspace::cargo(root);
     build.args(["build", "--profile=test", "--package", "sim", "--target-dir", TARGET]);
     workspace::run(build.env("RUSTFLAGS", "--cfg tokio_unstable"))?;
-    let is_streams = arguments.first().is_some_and(|first| first == "--streams");
+    let has_subject = arguments.first().is_some_and(|it| it == "--streams" || it == "--tier");
     let once = || {
         let mut program = Command::new(root.join(TARGET).join("debug/sim"));
-        workspace::output(program.args((!is_streams).then_some("--cluster")).args(arguments))
+        workspace::output(program.args((!has_subject).then_some("--cluster")).args(arguments))
     };
     let first = once()?;
     print!("{}", String::from_utf8(first.clone()).context("read what the simulation says")?);

@@ -10,7 +10,7 @@
     reason = "the reports are for the person who started it"
 )]
 
-use sim::{Outcome, QueueCounters, RegistryCounters, StreamsCounters, Violation};
+use sim::{Outcome, QueueCounters, RegistryCounters, StreamsCounters, TierCounters, Violation};
 use std::fmt::Display;
 use std::ops::{AddAssign, Range};
 use std::process::ExitCode;
@@ -23,6 +23,7 @@ usage: sim [SUBJECT] --seed N [--steps M] [--count K]
   --streams  three instances of a klamm-streams application on that cluster
   --queue    the workers of a share group on that cluster
   --registry three schema registries on that cluster
+  --tier     tiered storage on that cluster, with an object store that has faults
   --cores    only the cores of several brokers and controllers
   --seed N   the first seed
   --steps M  faults in each run; 12 if not given; the cores have their own number
@@ -41,6 +42,7 @@ enum Subject {
     Streams,
     Queue,
     Registry,
+    Tier,
     Cores,
 }
 
@@ -82,6 +84,9 @@ fn main() -> ExitCode {
             seeds,
             &arguments,
         ),
+        Subject::Tier => {
+            run_application("--tier", sim::run_tier, TierCounters::too_few, seeds, &arguments)
+        }
         Subject::Cores => run_cores(seeds, arguments.count),
     }
 }
@@ -190,6 +195,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
         Some((first, rest)) if first == "--streams" => (Subject::Streams, rest),
         Some((first, rest)) if first == "--queue" => (Subject::Queue, rest),
         Some((first, rest)) if first == "--registry" => (Subject::Registry, rest),
+        Some((first, rest)) if first == "--tier" => (Subject::Tier, rest),
         _ => (Subject::Node, arguments),
     };
     let mut parsed = Arguments { subject, seed: 0, steps: STEPS, count: 1 };

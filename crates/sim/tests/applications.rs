@@ -52,6 +52,19 @@ fn registries_lose_no_schema_and_give_no_id_two_meanings() {
     assert!(total.registered > 200 && total.claims > 4, "{total}");
 }
 
+/// Seed 3 has a power outage, and seed 5 a request that hangs.
+#[test]
+fn tiered_records_stay_readable_and_no_object_leaks() {
+    let mut total = sim::TierCounters::default();
+    for seed in [1, 3, 5] {
+        let outcome = sim::run_tier(seed, 8);
+        expect_none(seed, outcome.violation);
+        total += outcome.counters;
+    }
+    assert!(total.remote > 0 && total.only_remote > 100, "{total}");
+    assert!(total.aborted > 3 && total.expired > 0 && total.store_faults > 3, "{total}");
+}
+
 #[test]
 fn a_commit_to_an_unavailable_partition_times_out_and_is_repeated() {
     check(&["in"], async |mut testbed| {

@@ -237,6 +237,7 @@ const LAYERS: &[Layer] = &[
             "client",
             "streams",
             "schema-registry",
+            "objects",
         ],
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),

@@ -5,6 +5,7 @@
 //! network for ever; what is left of it waits until the run is over.
 
 use super::layout::{DATA, Layout, address, config, format_options};
+use super::store::LiveStore;
 use crate::clients::ClientParts;
 use crate::random;
 use crate::world::{SimulatedWallClock, WALL_ORIGIN_MS};
@@ -17,6 +18,8 @@ use net::BoxFuture;
 use net::timers::Timers;
 use net::transport::memory::{MemoryNetwork, MemoryTransport};
 use net::transport::{Address, Binding, Connection, Transport};
+use objects::Store;
+use objects::memory::MemoryStore;
 use quorum::format;
 use std::collections::BTreeMap;
 use std::future::pending;
@@ -36,6 +39,7 @@ pub(super) struct Machines {
     parts: ClientParts,
     machines: BTreeMap<i32, Machine>,
     life_count: u32,
+    store: Option<MemoryStore>,
 }
 
 struct Machine {
@@ -79,7 +83,7 @@ impl Machines {
                 Machine { disk, file, is_wanted: false, is_cache_wrong: false, life: None },
             );
         }
-        Self { parts: parts.clone(), machines, life_count: 0 }
+        Self { parts: parts.clone(), machines, life_count: 0, store: None }
     }
 
     pub(super) const fn network(&self) -> &MemoryNetwork {
@@ -147,6 +151,11 @@ impl Machines {
     /// Adds lines to the configuration of all nodes, from their next start on.
     pub(super) fn configure(&mut self, properties: &str) {
         self.machines.values_mut().for_each(|machine| machine.file += properties);
+    }
+
+    /// Gives all nodes this object store, from their next start on.
+    pub(super) fn attach_store(&mut self, store: MemoryStore) {
+        self.store = Some(store);
     }
 
     /// Lets the next flush of a log fail.
@@ -235,7 +244,9 @@ impl Machines {
             loggers: Arc::new(NoLoggers),
             findings: Findings::default(),
             schemas: None,
-            objects: None,
+            objects: self.store.clone().map(|store| {
+                Arc::new(LiveStore { store, is_dead: Arc::clone(&is_dead) }) as Arc<dyn Store>
+            }),
         };
         let (stop, stopping) = oneshot::channel();
         let task = spawn(live(environment, machine.file.clone(), stopping, Arc::clone(&is_ready)));

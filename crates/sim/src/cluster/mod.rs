@@ -24,6 +24,7 @@ mod layout;
 mod logging;
 mod machines;
 mod recovery;
+mod store;
 
 use crate::checker::SharedChecker;
 use crate::clients::ClientParts;

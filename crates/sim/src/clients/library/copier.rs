@@ -151,7 +151,7 @@ impl<'a> Member<'a> {
 }
 
 /// Whether a call has to be repeated to learn its outcome.
-fn is_pending(result: Result<()>) -> Result<bool> {
+pub(crate) fn is_pending(result: Result<()>) -> Result<bool> {
     match result {
         Err(error) if error.is_retriable() => Ok(true),
         result => result.map(|()| false),

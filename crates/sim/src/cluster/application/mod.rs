@@ -17,6 +17,7 @@ mod profile;
 mod queue;
 mod registry;
 mod testbed;
+mod tier;
 mod topology;
 
 use super::faults::Faults;
@@ -35,6 +36,7 @@ pub use host::Host;
 pub use queue::{Counters as QueueCounters, run_queue};
 pub use registry::{Counters as RegistryCounters, run_registry};
 pub use testbed::{Testbed, run_testbed};
+pub use tier::{Counters as TierCounters, run_tier};
 
 /// The longest time without faults until the application has caught up.
 const CATCH_UP: Duration = Duration::from_secs(120);

@@ -2,6 +2,7 @@
 
 use super::host::Host;
 use crate::clients::library;
+use crate::cluster::machines::Machines;
 use crate::cluster::{Cluster, address, recovery, run};
 use crate::simulation::Outcome;
 use client::admin::{ConfigOp, ConfigResource, NewTopic};
@@ -30,7 +31,17 @@ pub fn run_testbed(
     seed: u64,
     script: impl AsyncFnOnce(Testbed<'_>) -> Result<(), BoxError>,
 ) -> Outcome {
+    run_prepared_testbed(seed, |_| {}, script)
+}
+
+/// As [`run_testbed`], with machines that are prepared before the nodes start.
+pub(super) fn run_prepared_testbed(
+    seed: u64,
+    prepare: impl FnOnce(&mut Machines),
+    script: impl AsyncFnOnce(Testbed<'_>) -> Result<(), BoxError>,
+) -> Outcome {
     run(seed, "", async |cluster| {
+        prepare(&mut cluster.machines);
         cluster.start_nodes().await?;
         let client = library::cluster(&cluster.parts, "testbed", &cluster.parts.random("testbed"));
         let ended = timeout(RUN_MAX, script(Testbed { cluster, client })).await;
