@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use object_store::aws::{AmazonS3Builder, AmazonS3ConfigKey, Checksum};
+use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 use object_store::gcp::GoogleCloudStorageBuilder;
 use object_store::local::LocalFileSystem;
@@ -114,12 +114,11 @@ fn s3(
     if options.get("aws.checksum.check.enabled").is_some_and(|it| it.eq_ignore_ascii_case("true")) {
         builder = builder.with_checksum_algorithm(Checksum::SHA256);
     }
-    for (key, own) in
-        [("s3.sse", "aws_server_side_encryption"), ("s3.sse.kms.key.id", "aws_sse_kms_key_id")]
-    {
-        if let Some(value) = options.get(key) {
-            builder = builder.with_config(own.parse::<AmazonS3ConfigKey>()?, value);
-        }
+    if let Some(key) = options.get("s3.sse.kms.key.id") {
+        builder = builder.with_sse_kms_encryption(key);
+    }
+    if let Some(kind) = options.get("s3.sse") {
+        builder = builder.with_config("aws_server_side_encryption".parse()?, kind);
     }
     Ok(builder)
 }
@@ -150,9 +149,14 @@ fn azure(options: &ConfigMap) -> Result<MicrosoftAzureBuilder, BoxError> {
 }
 
 fn gcs(options: &ConfigMap) -> Result<GoogleCloudStorageBuilder, BoxError> {
+    let has_credentials = ["gcs.credentials.json", "gcs.credentials.path"]
+        .iter()
+        .any(|key| options.contains_key(*key));
     let mut builder = GoogleCloudStorageBuilder::from_env()
         .with_bucket_name(name(options, "gcs.bucket.name")?)
-        .with_skip_signature(options.get("gcs.credentials.default") == Some("false"))
+        .with_skip_signature(
+            options.get("gcs.credentials.default") == Some("false") && !has_credentials,
+        )
         .with_retry(retry());
     if let Some(json) = options.get("gcs.credentials.json") {
         builder = builder.with_service_account_key(json);

@@ -1,5 +1,5 @@
-//! The object store of tiered storage and the layout of its objects, from `klamm.remote.storage.url`
-//! or from the keys of Aiven's plugin or of `LocalTieredStorage`.
+//! The object store of tiered storage and the layout of its objects, from
+//! `klamm.remote.storage.url` or from the keys of Aiven's plugin or of `LocalTieredStorage`.
 //!
 //! Invariants:
 //! - A key that would protect the data, and is not implemented, is an error.
@@ -9,8 +9,8 @@ use security::ConfigMap;
 use tier::{AivenLayout, Compression, CustomField, Layout};
 
 use crate::error::ConfigError::{self, Conflict};
+use crate::keys::plugin_prefix;
 use crate::settings::Settings;
-use crate::tiering::{METADATA_KEYS, metadata_prefix};
 
 const URL: &str = "klamm.remote.storage.url";
 const CLASS: &str = "remote.log.storage.manager.class.name";
@@ -26,48 +26,6 @@ const BACKENDS: [(&str, &str, &str, &str); 4] = [
     ("gs", "gcs.GcsStorage", "gcs.bucket.name", "gcs.endpoint.url"),
     ("az", "azure.AzureBlobStorage", "azure.container.name", "azure.endpoint.url"),
     ("file", "filesystem.FileSystemStorage", "root", ""),
-];
-
-/// The keys of the plugins that have an effect.
-const READ_KEYS: &[&str] = &[
-    "chunk.size",
-    "compression.enabled",
-    "compression.heuristic.enabled",
-    "custom.metadata.fields.include",
-    "dir",
-    "encryption.enabled",
-    "fetch.chunk.cache.path",
-    "fetch.chunk.cache.size",
-    "key.prefix",
-    "segment.format",
-    "storage.aws.access.key.id",
-    "storage.aws.checksum.check.enabled",
-    "storage.aws.secret.access.key",
-    "storage.aws.session.token",
-    "storage.azure.account.key",
-    "storage.azure.account.name",
-    "storage.azure.connection.string",
-    "storage.azure.container.name",
-    "storage.azure.endpoint.url",
-    "storage.azure.sas.token",
-    "storage.azure.upload.block.size",
-    "storage.backend.class",
-    "storage.gcs.bucket.name",
-    "storage.gcs.credentials.default",
-    "storage.gcs.credentials.json",
-    "storage.gcs.credentials.path",
-    "storage.gcs.endpoint.url",
-    "storage.gcs.resumable.upload.chunk.size",
-    "storage.root",
-    "storage.s3.bucket.name",
-    "storage.s3.endpoint.url",
-    "storage.s3.multipart.upload.part.size",
-    "storage.s3.path.style.access.enabled",
-    "storage.s3.region",
-    "storage.s3.sse",
-    "storage.s3.sse.kms.key.id",
-    "storage.s3.storage.class",
-    "upload.rate.limit.bytes.per.second",
 ];
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,21 +49,9 @@ struct PluginKeys {
     values: ConfigMap,
 }
 
-/// Whether a name is that of a plugin's key which has an effect.
-pub(super) fn is_read(settings: &Settings, name: &str) -> bool {
-    name.strip_prefix(plugin_prefix(settings)).is_some_and(|key| READ_KEYS.contains(&key))
-        || name
-            .strip_prefix(&metadata_prefix(settings))
-            .is_some_and(|it| METADATA_KEYS.contains(&it))
-}
-
 pub(super) fn is_enabled(settings: &Settings) -> Result<bool, ConfigError> {
     const KEY: &str = "remote.log.storage.system.enable";
     Ok(settings.boolean(KEY)? || settings.given(KEY).is_none() && settings.given(URL).is_some())
-}
-
-fn plugin_prefix(settings: &Settings) -> &str {
-    settings.given("remote.log.storage.manager.impl.prefix").map_or("rsm.config.", str::trim)
 }
 
 impl RemoteStoreConfig {
@@ -157,7 +103,7 @@ impl RemoteStoreConfig {
 
 impl PluginKeys {
     fn new(settings: &Settings) -> Self {
-        let prefix = plugin_prefix(settings);
+        let prefix = plugin_prefix(|key| settings.given(key));
         let own =
             settings.all().filter_map(|(key, it)| Some((key.strip_prefix(prefix)?, it.trim())));
         Self { prefix: prefix.to_owned(), values: own.filter(|(_, it)| !it.is_empty()).collect() }
@@ -170,15 +116,19 @@ impl PluginKeys {
         let has = |key| self.values.get(key).is_some();
         let provider = self.values.get("storage.aws.credentials.provider.class");
         let refusals = [
-            (is("encryption.enabled", "true"), "encryption.enabled", "client-side encryption"),
+            (
+                has("encryption.enabled") && !is("encryption.enabled", "false"),
+                "encryption.enabled",
+                "client-side encryption",
+            ),
             (is("segment.format", "iceberg"), "segment.format", "the Iceberg mode"),
             (is("delete.enable", "false"), "delete.enable", "keeping deleted segments"),
             (has("storage.proxy.host"), "storage.proxy.host", "a SOCKS proxy"),
             (has("storage.aws.credentials.file"), "storage.aws.credentials.file", "that file"),
             (
-                provider.is_some_and(|it| !it.starts_with("software.amazon.awssdk.auth.")),
+                provider.is_some_and(|it| !it.ends_with(".DefaultCredentialsProvider")),
                 "storage.aws.credentials.provider.class",
-                "a custom provider",
+                "a provider other than the default",
             ),
         ];
         match refusals.into_iter().find(|(is_asked, ..)| *is_asked) {

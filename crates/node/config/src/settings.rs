@@ -27,7 +27,6 @@ use crate::key::{ConfigKey, DefaultValue, Reason, Support};
 use crate::keys::{self, OF_LISTENERS, base_name, broker_key, broker_keys, names_elsewhere};
 use crate::nearest;
 use crate::properties::parse_properties;
-use crate::remote_store;
 use crate::security_files::SecurityFiles;
 use crate::standalone;
 use crate::value::{Value, asks_for_something};
@@ -298,7 +297,7 @@ impl Settings {
 
     fn warn(&self, warnings: &mut Vec<ConfigWarning>) {
         for (name, text) in self.all() {
-            if providers::is_of_provider(name) || remote_store::is_read(self, name) {
+            if providers::is_of_provider(name) || keys::is_plugin_key(name, |key| self.given(key)) {
                 continue;
             }
             let key = name.to_owned();

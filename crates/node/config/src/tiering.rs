@@ -5,17 +5,8 @@ use std::str::FromStr;
 use protocol::Backoff;
 
 use crate::error::ConfigError;
+use crate::keys::{METADATA_KEYS, metadata_prefix};
 use crate::settings::Settings;
-
-/// The prefix of the keys of Kafka's metadata manager, after `rlmm.config.`.
-const METADATA_PREFIX: &str = "remote.log.metadata.";
-pub(super) const METADATA_KEYS: [&str; 5] = [
-    "topic.num.partitions",
-    "topic.replication.factor",
-    "topic.min.isr",
-    "topic.retention.ms",
-    "consume.wait.ms",
-];
 
 /// Times are in milliseconds, sizes in bytes.
 #[derive(Debug, Clone, Copy, PartialEq)]
@@ -102,18 +93,12 @@ impl TieringSettings {
     }
 }
 
-/// The prefix of the metadata manager's keys.
-pub(super) fn metadata_prefix(settings: &Settings) -> String {
-    let prefix = settings.given("remote.log.metadata.manager.impl.prefix");
-    format!("{}{METADATA_PREFIX}", prefix.map_or("rlmm.config.", str::trim))
-}
-
 fn metadata_number<T: FromStr + PartialOrd + std::fmt::Display>(
     settings: &Settings,
     name: &str,
     min: T,
 ) -> Result<Option<T>, ConfigError> {
-    let key = metadata_prefix(settings) + name;
+    let key = metadata_prefix(|key| settings.given(key)) + name;
     let Some(text) = settings.given(&key) else { return Ok(None) };
     match text.trim().parse() {
         Ok(number) if number >= min => Ok(Some(number)),

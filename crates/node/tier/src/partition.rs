@@ -118,8 +118,7 @@ impl RemotePartition {
     /// The copied segment with the record at `offset`: an intact one if possible, and then the one
     /// that reaches furthest.
     pub fn find(&self, lineage: &Lineage, offset: Offset) -> Option<Link> {
-        let candidates = self.ending_after(offset).take_while(|it| it.offsets.start <= offset);
-        let links = candidates.filter_map(|segment| link(segment, lineage, offset));
+        let links = self.links_at(lineage, offset);
         links.max_by_key(|link| (self.is_intact(&link.segment), link.offsets.end))
     }
 
@@ -134,12 +133,15 @@ impl RemotePartition {
         successors(next(offset), move |link| next(link.offsets.end))
     }
 
-    /// The first offset from `offset` on that no intact segment has.
-    pub fn intact_end(&self, lineage: &Lineage, mut offset: Offset) -> Offset {
-        while let Some(link) = self.find(lineage, offset).filter(|it| self.is_intact(&it.segment)) {
-            offset = link.offsets.end;
-        }
-        offset
+    /// The first offset from `offset` on that no intact segment has. A segment that leaves the
+    /// lineage does not count, because no follower can continue after it.
+    pub fn intact_end(&self, lineage: &Lineage, offset: Offset) -> Offset {
+        let is_usable =
+            |it: &Link| self.is_intact(&it.segment) && it.offsets.end == it.segment.offsets.end;
+        let next = |offset: &Offset| {
+            self.links_at(lineage, *offset).filter(is_usable).map(|it| it.offsets.end).max()
+        };
+        successors(Some(offset), next).last().unwrap_or(offset)
     }
 
     /// The epochs that the lineage lacks back to `log_start`, from the latest to the earliest.
@@ -182,6 +184,11 @@ impl RemotePartition {
 
     pub fn is_intact(&self, segment: &RemoteSegment) -> bool {
         !self.damage.contains_key(&segment.id)
+    }
+
+    fn links_at(&self, lineage: &Lineage, offset: Offset) -> impl Iterator<Item = Link> {
+        let candidates = self.ending_after(offset).take_while(move |it| it.offsets.start <= offset);
+        candidates.filter_map(move |segment| link(segment, lineage, offset))
     }
 }
 

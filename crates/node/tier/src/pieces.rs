@@ -39,7 +39,7 @@ pub struct BatchMap {
     pub end_offset: Offset,
 }
 
-/// Divides a segment into pieces of at least `piece_bytes`, but for the last. There is at least one.
+/// Divides a segment into pieces of at least `piece_bytes`, but for the last.
 ///
 /// # Errors
 /// When the offset index does not fit the segment.

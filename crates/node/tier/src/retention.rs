@@ -108,12 +108,11 @@ impl RemotePartition {
         begun.chain(replaced).chain(expired)
     }
 
-    /// Whether an unfinished copy has records that are nowhere else. The record of its finish was
-    /// lost then, after a broker had read it and removed the local segment.
+    /// Whether the tier has some records of the log only in this unfinished copy. Its finish may be
+    /// lost or not yet replayed, while other replicas have already removed their local segments.
     pub fn is_only_copy(&self, log: &LocalLog, segment: &RemoteSegment) -> bool {
         let start = segment.offsets.start.max(log.log_start);
-        let end = log.lineage.common_end(segment).map_or(start, |end| end.min(log.local_start));
-        self.intact_end(&log.lineage, start) < end
+        log.lineage.common_end(segment) > Some(self.intact_end(&log.lineage, start))
     }
 
     /// A lower bound of the bytes from `start` to the log end.

@@ -213,6 +213,9 @@ impl LogDirectories {
             if let Some(saved) = checkpoints.offset(Checkpoint::RecoveryPoints, name) {
                 partition.log().note_saved_recovery_point(saved);
             }
+            if let Some(saved) = checkpoints.offset(Checkpoint::LogStartOffsets, name) {
+                partition.log().note_saved_log_start(saved);
+            }
         }
         Ok(written)
     }

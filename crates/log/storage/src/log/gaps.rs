@@ -120,7 +120,8 @@ impl Listing {
         options.log_start_offset = options.log_start_offset.min(listed.log_start_offset);
         self.epochs = listed.epochs;
         self.covered = listed.sealed.iter().map(|segment| segment.covered).collect();
-        if let Some(&first) = self.base_offsets.first()
+        // The inventory of a tiered log may be older than the removal of its first segments.
+        if let Some(&first) = self.base_offsets.first().filter(|_| options.config.tier.is_none())
             && listed.log_start_offset.max(listed.first_base_offset) < first
         {
             self.base_offsets.insert(0, listed.first_base_offset);

@@ -231,6 +231,7 @@ impl Loader<'_> {
             config: self.config.clone(),
             segments: loaded.segments.into(),
             log_start_offset,
+            saved_start_offset: options.log_start_offset,
             tiered_end: Offset::ZERO,
             is_removal_unsynced: false,
             log_end,

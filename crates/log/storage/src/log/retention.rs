@@ -85,11 +85,12 @@ impl Log {
         };
         let mut writer = self.lock_writer().await?;
         let (mut expired, all) = {
-            let state = self.lock();
+            let mut state = self.lock();
             let expired = state.expired_segments(high_watermark, ages_at_ms);
             let pairs = expired.iter().zip(&confirmed);
-            let expired = pairs.take_while(|(now, before)| now.is_confirmed_by(before)).count();
-            (expired, expired == state.segments.len())
+            let count = pairs.take_while(|(now, before)| now.is_confirmed_by(before)).count();
+            let count = state.prepare_tiered_removal(&expired[..count]);
+            (count, count == state.segments.len())
         };
         if expired == 0 {
             return Ok(0);
@@ -195,6 +196,11 @@ impl Log {
         let start = state.log_start_offset;
         let is_behind = start > state.segments[0].base_offset();
         (is_behind || state.is_removal_unsynced || state.config.tier.is_some()).then_some(start)
+    }
+
+    /// Notes that the checkpoint has this log start offset.
+    pub(crate) fn note_saved_log_start(&self, offset: Offset) {
+        self.lock().saved_start_offset = offset;
     }
 
     /// Removes the files whose delay is over. Returns when the next ones are due, if there are any.
@@ -336,6 +342,26 @@ impl State {
         let limits = (tier.local_retention_ms, tier.local_retention_bytes);
         let tiered = self.segments_beyond(limits, high_watermark.min(self.tiered_end), now_ms);
         tiered.into_iter().map(|it| Expired { by_age: false, is_tiered: true, ..it }).collect()
+    }
+
+    /// Returns how many of these segments may be removed now. The first segment does not tell
+    /// where a tiered log starts, so the start moves first, and the removal waits for its
+    /// checkpoint. After a crash, the log would otherwise start at records that are nowhere.
+    fn prepare_tiered_removal(&mut self, expired: &[Expired]) -> usize {
+        if self.config.tier.is_none() || expired.is_empty() {
+            return expired.len();
+        }
+        let next_bases = self.segments[1..].iter().map(|segment| segment.base_offset());
+        let ends = Vec::from_iter(next_bases.chain([self.log_end.offset]).take(expired.len()));
+        let end = ends[expired.len() - 1];
+        if !expired[0].is_tiered && end > self.log_start_offset {
+            self.move_start(end);
+        }
+        let saved = self.saved_start_offset;
+        match self.log_start_offset > saved.max(self.segments[0].base_offset()) {
+            true => ends.partition_point(|end| *end <= saved),
+            false => expired.len(),
+        }
     }
 
     /// Whether local retention waits only for the active segment to be copied.

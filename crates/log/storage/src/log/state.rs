@@ -24,6 +24,8 @@ pub(super) struct State {
     pub(super) segments: Segments,
     /// It is below the first segment only if the log is tiered.
     pub(super) log_start_offset: Offset,
+    /// The log start offset that a start after a crash would find, at least.
+    pub(super) saved_start_offset: Offset,
     /// Remote storage has the local records below this offset.
     pub(super) tiered_end: Offset,
     /// Whether the first segments were removed and a power loss can bring them back.

@@ -65,7 +65,7 @@ impl Log {
         while let Some(end) = self.segment_bounds(offset).1.filter(|end| *end <= offsets.end) {
             let view = self.view_segment(offset);
             let segment = &view.segment;
-            if view.expected.end_offset != end {
+            if view.expected.end_offset != end || offset < segment.base_offset() {
                 return Err(UploadError::Changed);
             }
             if self.lock().gaps_under_repair.contains(&end) {

@@ -166,28 +166,32 @@ impl LocalPartition {
         Ok(())
     }
 
-    /// Removes the local segments that retention allows, without waiting for its next check. A
-    /// leader also rolls an active segment that local retention waits for.
+    /// Removes the local segments that retention allows, without waiting for its next check. With
+    /// `may_roll`, a leader also rolls an active segment that local retention waits for, and
+    /// returns whether it did.
     ///
     /// # Errors
     /// When the log directory has failed.
-    pub(crate) async fn apply_local_retention(&self) -> Result<(), ErrorCode> {
+    pub(crate) async fn apply_local_retention(&self, may_roll: bool) -> Result<bool, ErrorCode> {
         let (log, time, high_watermark) =
             (self.log(), self.shared.retention_time(), self.high_watermark());
         let applied = async {
             let removed_count = log.apply_retention(high_watermark, time).await?;
-            let rolls =
-                self.is_leader() && log.is_roll_due_for_tier(high_watermark, time.ages_at_ms);
+            let rolls = may_roll
+                && self.is_leader()
+                && log.is_roll_due_for_tier(high_watermark, time.ages_at_ms);
             if rolls {
                 log.roll(time.now_ms).await?;
             }
-            Ok(rolls || removed_count > 0)
+            Ok((rolls, removed_count))
         };
-        if applied.await.map_err(|error| self.on_log_error(&error))? {
+        let (has_rolled, removed_count) =
+            applied.await.map_err(|error| self.on_log_error(&error))?;
+        if has_rolled || removed_count > 0 {
             self.schedule_flush_check();
             self.shared.request_removals();
             self.on_moved();
         }
-        Ok(())
+        Ok(has_rolled)
     }
 }

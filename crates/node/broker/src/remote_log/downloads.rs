@@ -9,13 +9,14 @@
 use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, Mutex, OnceLock};
 use std::{fs, io};
 
 use futures_util::future::try_join_all;
 use net::BoxFuture;
 use net::file_slice::{FileSlice, FileSource};
 use protocol::Uuid;
+use protocol::ids::Offset;
 use quorum::slice_of;
 use storage::checkpoint::WholeFile;
 use storage::directories::REMOTE_CACHE_NAME;
@@ -38,6 +39,8 @@ const INDEX_BYTES_MAX: u64 = 256 << 20;
 /// The memory for pieces that find no room on the disk.
 const MEMORY_BYTES_MAX: u64 = 64 << 20;
 const FILE_PREFIX: &str = "klamm-piece-";
+/// Kafka deletes such files, and fails to start with any other.
+const FILE_SUFFIX: &str = ".tmp";
 
 #[derive(Default)]
 pub(super) struct Downloads {
@@ -55,6 +58,9 @@ pub(super) struct Downloads {
 /// The part of a segment's indexes that readers need.
 pub(super) struct SegmentIndex {
     pub(super) pieces: Vec<Piece>,
+    /// The end offsets of the pieces that were downloaded. Without them, a read at the start of a
+    /// piece would need the previous one too.
+    pub(super) piece_ends: Vec<OnceLock<Offset>>,
     pub(super) chunks: Chunks,
     pub(super) aborted: TransactionIndex,
     /// At the end of the segment.
@@ -218,8 +224,10 @@ impl RemoteLog {
         let size = objects.iter().map(Vec::len).sum();
         let (indexes, chunks) = self.layout().decode_indexes(segment, objects)?;
         let [offsets, times, producers, epochs, aborted] = &indexes;
+        let pieces = pieces::split(segment, offsets, times, chunks.piece_bytes())?;
         let index = SegmentIndex {
-            pieces: pieces::split(segment, offsets, times, chunks.piece_bytes())?,
+            piece_ends: vec![OnceLock::new(); pieces.len()],
+            pieces,
             chunks,
             aborted: TransactionIndex::decode(segment.offsets.start, aborted)
                 .map_err(Malformed::new)?,
@@ -249,6 +257,7 @@ impl RemoteLog {
         let mut bytes = index.chunks.decode(&range, bytes).map_err(corrupt)?;
         let batches = piece.verify(segment, &bytes).map_err(corrupt)?;
         bytes.truncate(batches.size);
+        index.piece_ends[number].get_or_init(|| batches.end_offset);
         Ok((batches, bytes))
     }
 
@@ -288,7 +297,7 @@ impl RemoteLog {
         let number = file_count.fetch_add(1, Ordering::Relaxed);
         let name = FileName(
             Arc::clone(disk),
-            directory.join(format!("{FILE_PREFIX}{}-{number}", self.local)),
+            directory.join(format!("{FILE_PREFIX}{}-{number}{FILE_SUFFIX}", self.local)),
         );
         let file = disk.open(&name.1, OpenMode::WriteOrCreatePrivate).await.ok()?;
         file.write_at(&[bytes], 0).await.ok()?;

@@ -88,7 +88,7 @@ impl RemoteLog {
         if self.verify(&source, None).await?.is_some() {
             return Ok(false);
         }
-        info!("{name}: {segment} is complete, but the record of that was lost; writing it again");
+        info!("{name}: {segment} is complete, and is recorded as finished now");
         self.publish(name, &[source.segment], SegmentState::CopyFinished).await.map(|()| true)
     }
 }

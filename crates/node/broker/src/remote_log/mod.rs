@@ -3,8 +3,9 @@
 //! | module | responsibility |
 //! |---|---|
 //! | `metadata_topic`, `replay` | write and follow `__remote_log_metadata` |
-//! | `upkeep` | runs `copying`, `expiration` and `scrubbing` for each partition, and `orphans` |
-//! | `reading`, `following` | serve consumers and new followers, from `downloads` and their `cache` |
+//! | `upkeep` | runs `copying`, `expiration` and `scrubbing` for each partition |
+//! | `orphans` | deletes the segments of deleted topics |
+//! | `reading`, `following` | serve consumers and new followers from `downloads` and `cache` |
 //! | `status`, `gauges` | findings and metrics |
 //!
 //! Invariants:

@@ -1,8 +1,8 @@
 //! Deletes the remote segments of topics that were deleted or are no longer tiered.
 //!
 //! Departure from Kafka, where only the last leader tries, once. Here the leader of the partition
-//! of `__remote_log_metadata` does it, and any other broker after a grace period: that leader may be
-//! a broker of Kafka.
+//! of `__remote_log_metadata` does it, and any other broker after a grace period: that leader may
+//! be a broker of Kafka.
 //!
 //! Invariant: a segment is an orphan only by cluster metadata that is newer than its records. A
 //! broker that lags would otherwise take a new topic for a deleted one.
@@ -92,9 +92,7 @@ impl RemoteLog {
                 deleted_count += left.len();
             }
             if deleted_count > 0 {
-                info!(
-                    "deleted {deleted_count} remote segments of {name}, which is deleted or not tiered"
-                );
+                info!("deleted {deleted_count} remote segments of the former {name}");
             }
         }
         Ok(())

@@ -1,7 +1,7 @@
 //! Finds remote records, by offset and by timestamp, and their aborted transactions.
 //!
-//! Invariant: a reader gets all records of the log or an error. A damaged object is CORRUPT_MESSAGE,
-//! which clients pass to the application; every other failure is retriable.
+//! Invariant: a reader gets all records of the log or an error. A damaged object is
+//! CORRUPT_MESSAGE, which clients pass to the application; other failures are retriable.
 
 use std::future::ready;
 use std::ops::Range;
@@ -42,6 +42,9 @@ impl RemoteLog {
         let index = self.available(&place, self.cached_index(&place.source))?;
         let mut found = None;
         for number in pieces::first_with(&index.pieces, offset)..index.pieces.len() {
+            if index.piece_ends[number].get().is_some_and(|end| *end <= offset) {
+                continue;
+            }
             let piece = self.available(&place, self.cached_piece(&place.source, &index, number))?;
             if offset < piece.batches.end_offset {
                 found = Some((number, piece));
@@ -175,7 +178,10 @@ impl RemoteLog {
         let local_start = partition.log().local_start_offset();
         mutant!(remote_reads_use_only_local_aborts { return Ok(found) });
         let mut next = offsets.start;
-        while next < local_start {
+        // A local index that was rebuilt may lack a transaction that began in remote records.
+        while next < local_start
+            || self.with_segments(partition, |it, lineage| it.find(lineage, next))?.is_some()
+        {
             let place = self.place_of(partition, next)?;
             let index = self.available(&place, self.cached_index(&place.source))?;
             let mut own = Vec::new();

@@ -1,5 +1,5 @@
 //! Checks that the objects of a led partition exist, once in each `klamm.scrub.interval.ms`, and
-//! checks damaged segments again in each round.
+//! checks damaged segments again in each round, also on a follower.
 //!
 //! A damaged segment does not count as tiered, so `copying` uploads its records again while they
 //! are local, and `expiration` then deletes it. Objects that no record explains are only reported.
@@ -28,7 +28,8 @@ impl RemoteLog {
         tiered: &TieredPartition,
     ) -> Result<bool, TierError> {
         let period = self.scrub_period(partition);
-        let is_due = period != *lock(&tiered.scrubbed).get_or_insert(period);
+        let is_due =
+            period != *lock(&tiered.scrubbed).get_or_insert(period) && partition.is_leader();
         let mut damaged = self.topic.with(partition, |segments| {
             Vec::from_iter(segments.damaged().map(|(it, damage)| (Arc::clone(it), damage.piece)))
         })?;
@@ -127,8 +128,8 @@ impl RemoteLog {
         Ok(())
     }
 
-    /// The number of the present period. It follows the wall clock, so restarts postpone no scrub,
-    /// and each partition has its own phase.
+    /// The number of the present period. It follows the wall clock, so a restart does not begin
+    /// it again, and each partition has its own phase.
     fn scrub_period(&self, partition: &LocalPartition) -> u64 {
         let Some(interval_ms) = self.parts.config.current().config().logs.scrub.interval_ms else {
             return 0;

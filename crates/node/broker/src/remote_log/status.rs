@@ -152,7 +152,8 @@ impl RemoteLog {
             check: CHECK,
             is_critical: seconds.is_some_and(|seconds| seconds < URGENT_SECONDS),
             message: format!(
-                "Tiered storage fails on broker {}, and {} MiB wait for their upload.{forecast} The error: {error}",
+                "Tiered storage fails on broker {}, and {} MiB wait for their upload.\
+                 {forecast} The error: {error}",
                 self.local,
                 lag_bytes >> 20
             ),
@@ -194,7 +195,8 @@ impl RemoteLog {
         };
         let accept = |end: Offset| {
             format!(
-                "Otherwise `klamm delete-records` up to offset {end} lets consumers pass, but deletes all earlier records."
+                "Otherwise `klamm delete-records` up to offset {end} lets consumers pass, but \
+                 deletes all earlier records."
             )
         };
         let gap = tiered.status().gap.filter(|offset| *offset >= log.log_start_offset());
@@ -268,28 +270,28 @@ impl RemoteLog {
     }
 
     fn topic_finding(&self) -> Option<Finding> {
-        let published = self.parts.metadata.current();
-        let config =
-            self.parts.config.of_topic(&REMOTE_LOG_METADATA.parse().ok()?, &published.image).log;
-        let expires =
-            config.retention_ms.is_some() && self.settings().metadata_topic.retention_ms < 0;
-        let (is_critical, message, next_step) = match published.image.topics().by_name(REMOTE_LOG_METADATA) {
-            None => (
-                false,
-                format!("{REMOTE_LOG_METADATA} cannot be created: {}", self.parts.creation.refusal_of(REMOTE_LOG_METADATA)?),
-                "Start more brokers, or lower rlmm.config.remote.log.metadata.topic.replication.factor.".to_owned(),
-            ),
-            Some(_) if config.compact || config.delete && (expires || config.retention_bytes.is_some()) => (
-                true,
-                format!("{REMOTE_LOG_METADATA} can lose records, and with them remote segments."),
-                format!(
-                    "Run `klamm configs --alter --topic {REMOTE_LOG_METADATA} --add-config \
-                     cleanup.policy=delete,retention.ms=-1,retention.bytes=-1`."
-                ),
-            ),
-            Some(_) => return None,
+        let image = &self.parts.metadata.current().image;
+        let finding = |is_critical, problem: &str, next_step| {
+            let message = format!("{REMOTE_LOG_METADATA} {problem}.");
+            Finding { check: CHECK, is_critical, message, next_step, partitions: Vec::new() }
         };
-        Some(Finding { check: CHECK, is_critical, message, next_step, partitions: Vec::new() })
+        if image.topics().by_name(REMOTE_LOG_METADATA).is_none() {
+            let refusal = self.parts.creation.refusal_of(REMOTE_LOG_METADATA)?;
+            let key = "rlmm.config.remote.log.metadata.topic.replication.factor";
+            let problem = format!("cannot be created: {}", refusal.trim_end_matches('.'));
+            return Some(finding(false, &problem, format!("Start more brokers, or lower {key}.")));
+        }
+        let config = self.parts.config.of_topic(&REMOTE_LOG_METADATA.parse().ok()?, image).log;
+        let is_unlimited = self.settings().metadata_topic.retention_ms < 0;
+        let expires =
+            config.retention_ms.is_some() && is_unlimited || config.retention_bytes.is_some();
+        (config.compact || config.delete && expires).then(|| {
+            let next_step = format!(
+                "Run `klamm configs --alter --topic {REMOTE_LOG_METADATA} --add-config \
+                 cleanup.policy=delete,retention.ms=-1,retention.bytes=-1`."
+            );
+            finding(true, "can lose records, and with them remote segments", next_step)
+        })
     }
 }
 

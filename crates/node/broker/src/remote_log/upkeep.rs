@@ -1,11 +1,11 @@
 //! The periodic work for the tiered partitions of this broker.
 //!
-//! Each round starts a task for every partition that has none. On a follower it only tells the log
-//! what remote storage has. On a leader it alternates between copying and deleting until nothing is
-//! left, so neither starves, and backs off after failures.
+//! Each round starts a task for every partition that has none. On a follower it tells the log what
+//! remote storage has. On a leader it also alternates between copying and deleting until nothing is
+//! left, so that neither starves, and backs off after failures.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -31,6 +31,8 @@ const GRACE_INTERVAL_COUNT: u64 = 10;
 #[derive(Default)]
 pub(super) struct TieredPartition {
     is_busy: AtomicBool,
+    /// The time before which its active segment is not rolled for local retention.
+    next_roll_ms: AtomicU64,
     status: Mutex<Status>,
     pub(super) counters: Counters,
     pub(super) unfinished: Mutex<FirstSeen>,
@@ -148,10 +150,12 @@ impl RemoteLog {
 
     async fn maintain(&self, partition: &LocalPartition, tiered: &TieredPartition) {
         let mut failure_count = 0;
-        while !*self.end.borrow()
-            && self.release_local_segments(partition).await.is_ok()
-            && partition.is_leader()
-        {
+        while !*self.end.borrow() && self.release_local_segments(partition, tiered).await.is_ok() {
+            if !partition.is_leader() {
+                // The next round repeats a failed check.
+                let _ = Box::pin(self.scrub(partition, tiered)).await;
+                break;
+            }
             let steps = [
                 Box::pin(self.expire(partition, tiered)).await,
                 Box::pin(self.scrub(partition, tiered)).await,
@@ -175,13 +179,23 @@ impl RemoteLog {
     }
 
     /// Tells the log what remote storage has, and applies local retention.
-    async fn release_local_segments(&self, partition: &LocalPartition) -> Result<(), ErrorCode> {
+    async fn release_local_segments(
+        &self,
+        partition: &LocalPartition,
+        tiered: &TieredPartition,
+    ) -> Result<(), ErrorCode> {
         let (log, end) = (partition.log(), self.tiered_end_of(partition));
         log.set_tiered_end(*end.as_ref().unwrap_or(&log.log_start_offset()));
         if end.is_err() || log.config().tier.is_none() {
             return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
         }
-        partition.apply_local_retention().await
+        // A producer with old timestamps would otherwise get a segment for each upload.
+        let may_roll = self.now_ms() >= tiered.next_roll_ms.load(Ordering::Relaxed);
+        if partition.apply_local_retention(may_roll).await? {
+            let interval_ms = self.parts.config.current().config().logs.retention_check_interval_ms;
+            tiered.next_roll_ms.store(self.now_ms().saturating_add(interval_ms), Ordering::Relaxed);
+        }
+        Ok(())
     }
 
     pub(super) fn local_log(&self, partition: &LocalPartition, lineage: &Lineage) -> LocalLog {

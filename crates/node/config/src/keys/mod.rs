@@ -29,11 +29,13 @@ mod streams;
 mod synonyms;
 #[cfg(test)]
 mod tests;
+mod tier_plugins;
 mod topic;
 mod transaction;
 
 pub(super) use schemas::{SCHEMA_REGISTRY_KEYS, SUBJECT_STRATEGIES};
 pub(super) use synonyms::same_meaning;
+pub(super) use tier_plugins::{METADATA_KEYS, is_plugin_key, metadata_prefix, plugin_prefix};
 
 use super::key::DefaultValue::{Is, Null, Required};
 use super::key::Reason::{Internals, Java, Removed, ZooKeeper};

@@ -3,7 +3,7 @@
 //! | layout | objects |
 //! |---|---|
 //! | Aiven's | `PREFIXTOPIC-TOPICID/PARTITION/OFFSET-ID.{log,indexes,rsm-manifest}` |
-//! | `LocalTieredStorage` | `kafka-tiered-storage/TOPIC-PARTITION-TOPICID/OFFSET-ID.{log,index,…}` |
+//! | `LocalTieredStorage` | `kafka-tiered-storage/TOPIC-PARTITION-TOPICID/OFFSET-ID.{log,…}` |
 
 mod chunks;
 mod custom;

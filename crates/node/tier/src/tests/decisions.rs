@@ -53,7 +53,8 @@ fn only_the_records_of_the_logs_own_history_are_found() {
     let links =
         links.map(|it| (it.segment.id.as_bytes()[15], it.offsets.start.0..it.offsets.end.0));
     assert_eq!(Vec::from_iter(links), [(1, 5..10), (2, 10..15), (4, 15..30)]);
-    assert_eq!(partition.intact_end(&log.lineage, Offset(30)), Offset(30));
+    let intact_end = |offset| partition.intact_end(&log.lineage, Offset(offset)).0;
+    assert_eq!([0, 12, 15, 30].map(intact_end), [10, 12, 30, 30]);
 }
 
 #[test]

@@ -18,6 +18,9 @@ use replica::Acks;
 
 const KEYS: &str = "klamm.remote.storage.url=s3://bucket/p\noffsets.topic.replication.factor=1\n\
                     rlmm.config.remote.log.metadata.topic.num.partitions=2\n\
+                    log.retention.check.interval.ms=1000\n\
+                    log.flush.start.offset.checkpoint.interval.ms=1000\n\
+                    log.initial.task.delay.ms=0\n\
                     remote.log.manager.task.interval.ms=1000\nklamm.scrub.interval.ms=20000\n";
 /// Each segment has three batches.
 const VALUE_BYTES: usize = 1000;
@@ -264,6 +267,21 @@ async fn an_outage_keeps_the_local_segments_and_leaks_no_object() {
     cluster.until("only the finished copies are left", |it| it.object_count() == 9).await;
     cluster.until_healthy().await;
     cluster.assert_readable(0..9).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn uncopied_segments_expire_only_once_a_crash_would_find_the_new_start() {
+    let keys = "log.flush.start.offset.checkpoint.interval.ms=30000";
+    let cluster = Cluster::tiered(1, 1, keys, "-2").await;
+    cluster.machines.store.state().usual = Fate::Fails;
+    cluster.fill(7).await;
+    pass(SECOND).await;
+    cluster.set("retention.bytes", "1").await;
+    cluster.until("the segments are removed", |it| it.led().log().first_base_offset().0 == 6).await;
+    let path = Path::new("/data/log-start-offset-checkpoint");
+    let saved = &cluster.machines.disk(1).durable_files(|it| it == path)[path];
+    assert!(saved.ends_with(b"t 0 6\n"), "{}", String::from_utf8_lossy(saved));
     cluster.stop().await;
 }
 

@@ -1,0 +1,70 @@
+//! The keys of Kafka's plugins for tiered storage that have an effect. Their prefixes are
+//! configurable, so `given` looks up the settings.
+
+/// Those of the metadata manager.
+pub(crate) const METADATA_KEYS: [&str; 5] = [
+    "topic.num.partitions",
+    "topic.replication.factor",
+    "topic.min.isr",
+    "topic.retention.ms",
+    "consume.wait.ms",
+];
+
+/// Those of the storage managers.
+const STORAGE_KEYS: &[&str] = &[
+    "chunk.size",
+    "compression.enabled",
+    "compression.heuristic.enabled",
+    "custom.metadata.fields.include",
+    "dir",
+    "encryption.enabled",
+    "fetch.chunk.cache.path",
+    "fetch.chunk.cache.size",
+    "key.prefix",
+    "segment.format",
+    "storage.aws.access.key.id",
+    "storage.aws.checksum.check.enabled",
+    "storage.aws.secret.access.key",
+    "storage.aws.session.token",
+    "storage.azure.account.key",
+    "storage.azure.account.name",
+    "storage.azure.connection.string",
+    "storage.azure.container.name",
+    "storage.azure.endpoint.url",
+    "storage.azure.sas.token",
+    "storage.azure.upload.block.size",
+    "storage.backend.class",
+    "storage.gcs.bucket.name",
+    "storage.gcs.credentials.default",
+    "storage.gcs.credentials.json",
+    "storage.gcs.credentials.path",
+    "storage.gcs.endpoint.url",
+    "storage.gcs.resumable.upload.chunk.size",
+    "storage.root",
+    "storage.s3.bucket.name",
+    "storage.s3.endpoint.url",
+    "storage.s3.multipart.upload.part.size",
+    "storage.s3.path.style.access.enabled",
+    "storage.s3.region",
+    "storage.s3.sse",
+    "storage.s3.sse.kms.key.id",
+    "storage.s3.storage.class",
+    "upload.rate.limit.bytes.per.second",
+];
+
+pub(crate) fn is_plugin_key<'a>(name: &str, given: impl Fn(&str) -> Option<&'a str>) -> bool {
+    let is_among = |keys: &[&str], prefix: &str| {
+        name.strip_prefix(prefix).is_some_and(|key| keys.contains(&key))
+    };
+    is_among(STORAGE_KEYS, plugin_prefix(&given))
+        || is_among(&METADATA_KEYS, &metadata_prefix(&given))
+}
+
+pub(crate) fn plugin_prefix<'a>(given: impl Fn(&str) -> Option<&'a str>) -> &'a str {
+    given("remote.log.storage.manager.impl.prefix").map_or("rsm.config.", str::trim)
+}
+
+pub(crate) fn metadata_prefix<'a>(given: impl Fn(&str) -> Option<&'a str>) -> String {
+    let prefix = given("remote.log.metadata.manager.impl.prefix").map_or("rlmm.config.", str::trim);
+    format!("{prefix}remote.log.metadata.")
+}
