@@ -106,11 +106,17 @@ class Seaweed:
     def read(self, name: str) -> bytes:
         return self._request("s3", "GET", f"/{self.bucket}/{quote(name)}")
 
-    def _request(self, service: str, method: str, path: str) -> bytes:
+    def write(self, name: str, content: bytes) -> None:
+        self._request("filer", "PUT", f"/buckets/{self.bucket}/{quote(name)}", content)
+
+    def delete(self, name: str) -> None:
+        self._request("filer", "DELETE", f"/buckets/{self.bucket}/{quote(name)}")
+
+    def _request(self, service: str, method: str, path: str, body: bytes | None = None) -> bytes:
         self.process.check()
         connection = http.client.HTTPConnection("127.0.0.1", self.ports[f"{service}.port"], RESPONSE_SECONDS_MAX)
         try:
-            connection.request(method, path)
+            connection.request(method, path, body)
             response = connection.getresponse()
             if response.status >= 300:
                 raise NotYet(f"{method} {path}: {response.status} {response.read()!r}")
