@@ -104,7 +104,7 @@ def repair(klamm, scratch):
             damaged, uncopied = topic.local_segments()[1], topic.local_segments()[3]
             intact = closed[int(damaged.stem)]
             with open(damaged, "r+b") as file:
-                file.write(flipped(intact, len(intact) // 2))
+                file.write(flipped(intact, len(intact) - 1000))
             next(store.rglob(f"{uncopied.stem}-*.log")).unlink()
             node.until("the object is uploaded again", is_tier_intact)
             node.until("the local segment is repaired", lambda: damaged.read_bytes() == intact)

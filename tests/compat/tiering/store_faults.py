@@ -117,7 +117,7 @@ DAMAGES = {
     "truncated": (".log", lambda it: it[:-100]),
     "truncated after a batch": (".log", lambda it: it[: first_batch_bytes(it)]),
     "without its first batch": (".log", lambda it: it[first_batch_bytes(it) :]),
-    "with a flipped bit": (".log", lambda it: flipped(it, len(it) // 2)),
+    "with a flipped bit": (".log", lambda it: flipped(it, first_batch_bytes(it) + 1000)),
     "with another offset, which no checksum covers": (".log", lambda it: flipped(it, first_batch_bytes(it) + 7)),
     "missing indexes": (".indexes", None),
     "truncated indexes": (".indexes", lambda it: it[: len(it) // 2]),

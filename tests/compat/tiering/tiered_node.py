@@ -72,7 +72,7 @@ class TieredNode(Nodes):
         return self.until(f"a finding has {words}", find)
 
     def restart(self):
-        expect("the exit code", self.process.stop(), 0)
+        expect("the exit code after SIGTERM", self.process.stop(), 143)
         self.process.start()
 
     def consumer(self, starts, **settings):
