@@ -71,7 +71,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            --all adds Apache Kafka and the null server
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
         [--replicas 1 | --cut | --network | --disks] [--secure] [--idle-partitions N]
-        [--only TEXT] [--keep]
+        [--tier] [--only TEXT] [--keep]
                            have a cluster fail again and again while clients write and read; needs
                            Java 17, Maven, Python 3, Go
   replay --seed N [--steps M] [--count K]

@@ -367,7 +367,7 @@ def remove(topic, leader):
     cluster.report(f"{cluster.server(leader)} has deleted the objects of {uploaders.pop()} in {topic.name}")
 
 
-def check(klamm, scratch, _):
+def check(klamm, scratch):
     with TieredCluster(klamm, scratch.resolve()) as cluster:
         cluster.wait_until_in_sync()
         ledger = Ledger(cluster)

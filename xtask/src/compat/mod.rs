@@ -59,6 +59,8 @@ const SCENARIOS: &[Stage] = &[
             workspace::run(python_check(root, "share-clients")?.env("KAFKA_VERSION", "4.4.0"))
         },
     },
+    Stage { name: "tiering", work: |root| run_python(root, "tiering", &["disk", "300"]) },
+    Stage { name: "tiering-stores", work: |root| run_python(root, "tiering", &["stores", "all"]) },
     Stage { name: "schema-clients", work: |root| check_schemas(root, "clients", "klamm") },
     Stage { name: "schema-formats", work: |root| check_schemas(root, "formats", "1000") },
     Stage { name: "schema-instances", work: |root| check_schemas(root, "instances", "4") },
@@ -142,6 +144,8 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "least-privilege", work: frameworks::least_privilege },
     Stage { name: "securing-long", work: security::securing_long },
     Stage { name: "takeover", work: security::takeover },
+    Stage { name: "tiering-long", work: |root| run_python(root, "tiering", &["disk", "10000"]) },
+    Stage { name: "tiering-takeover", work: |root| run_python(root, "tiering", &["takeover"]) },
     Stage { name: "console-long", work: |root| run_python(root, "console", &["long"]) },
     Stage { name: "console-kafka", work: |root| run_python(root, "console", &["kafka"]) },
     Stage { name: "release-binary", work: check_release_binary },

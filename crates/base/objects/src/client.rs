@@ -93,7 +93,8 @@ impl Store for Client {
 }
 
 impl Shared {
-    /// Fails if a directory has disappeared, so that its objects do not count as missing.
+    /// Fails if a directory has disappeared, so that its objects do not count as missing. A request
+    /// that may have found nothing therefore calls it again.
     async fn backend(&self) -> Result<&Backend, StoreError> {
         let build = async || Backend::new(self.scheme, &self.options, &self.environment);
         let backend = self.backend.get_or_try_init(build).await.map_err(failed)?;
@@ -109,7 +110,10 @@ impl Shared {
         let options = GetOptions { range: range.clone().map(Into::into), ..GetOptions::default() };
         let error = match store.get_opts(&path, options).await {
             Ok(response) => return Ok(response.bytes().await.map_err(failed)?.into()),
-            Err(error) if is_missing(&error) => return Err(StoreError::Missing(key.to_owned())),
+            Err(error) if is_missing(&error) => {
+                self.backend().await?;
+                return Err(StoreError::Missing(key.to_owned()));
+            }
             Err(error) => error,
         };
         // Each store has its own error for a range that starts after the end of the object.
@@ -175,7 +179,7 @@ impl Shared {
             let remove = move || staged.iter().for_each(|file| drop(std::fs::remove_file(file)));
             tokio::task::spawn_blocking(remove).await.map_err(failed)?;
         }
-        Ok(())
+        self.backend().await.map(drop)
     }
 }
 
@@ -219,10 +223,14 @@ fn is_missing(error: &object_store::Error) -> bool {
 /// Drops the queries of URLs, in which Azure's requests have their token.
 fn failed(error: impl std::fmt::Display) -> StoreError {
     let summary = summarize(&error.to_string());
-    let words = summary.split(' ').map(|word| match word.split_once('?') {
-        Some((url, _)) if url.contains("://") => url,
-        _ => word,
-    });
+    let generic = summary.strip_prefix("Generic ").and_then(|rest| rest.split_once(" error: "));
+    let words =
+        generic.map_or(&*summary, |(_store, cause)| cause).split(' ').map(|word| {
+            match word.split_once('?') {
+                Some((url, _)) if url.contains("://") => url,
+                _ => word,
+            }
+        });
     StoreError::Failed(Vec::from_iter(words).join(" "))
 }
 
@@ -257,7 +265,8 @@ mod tests {
 
     #[test]
     fn an_error_has_no_query() {
-        let error = failed("GET https://a.test/c/k?sv=1&sig=secret in 2s - Forbidden");
+        let error =
+            failed("Generic S3 error: GET https://a.test/c/k?sv=1&sig=secret in 2s - Forbidden");
         assert_eq!(error.to_string(), "GET https://a.test/c/k in 2s - Forbidden");
     }
 }

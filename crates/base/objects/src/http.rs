@@ -27,16 +27,25 @@ const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 /// Extended by the time to send the body at [`BYTES_PER_SECOND_MIN`].
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 const BYTES_PER_SECOND_MIN: u64 = 100_000;
+/// The longest silence in the response to a GET request, for which a consumer may be waiting.
+const READ_TIMEOUT: Duration = Duration::from_secs(15);
 
 pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 #[derive(Debug, Clone)]
 pub struct Http {
-    direct: Client,
-    /// The URLs that need the proxy, and the client for them.
-    proxied: Option<(Arc<Matcher>, Client)>,
+    direct: Clients,
+    /// The URLs that need the proxy, and the clients for them.
+    proxied: Option<(Arc<Matcher>, Clients)>,
     /// Replaces the header of every request.
     authorization: Option<HeaderValue>,
+}
+
+#[derive(Debug, Clone)]
+struct Clients {
+    for_get: Client,
+    /// Without a read timeout, because the response follows the whole upload.
+    for_others: Client,
 }
 
 impl Http {
@@ -54,20 +63,24 @@ impl Http {
             format!("read AWS_CA_BUNDLE {}: {error}", bundle.unwrap_or_default())
         })?;
         let transport: Arc<dyn Transport> = Arc::new(TcpTransport::new(TcpOptions::default()));
-        let client = |proxy| {
+        let client = |proxy, read_timeout| {
             let options = http::ClientOptions {
                 tls: Some(tls.clone()),
                 proxy,
                 connect_timeout: CONNECT_TIMEOUT,
-                read_timeout: None,
+                read_timeout,
                 idle_timeout: Some(IDLE_TIMEOUT),
                 body_bytes_max,
             };
             Client::new(Arc::clone(&transport), options)
         };
+        let clients = |proxy: Option<Proxy>| Clients {
+            for_get: client(proxy.clone(), Some(READ_TIMEOUT)),
+            for_others: client(proxy, None),
+        };
         let proxied = find_proxy(environment, proxy);
-        let proxied = proxied.map(|(urls, proxy)| (Arc::new(urls), client(Some(proxy))));
-        Ok(Self { direct: client(None), proxied, authorization: None })
+        let proxied = proxied.map(|(urls, proxy)| (Arc::new(urls), clients(Some(proxy))));
+        Ok(Self { direct: clients(None), proxied, authorization: None })
     }
 
     /// A client for the credentials of this container or instance, which no proxy may see.
@@ -95,10 +108,12 @@ impl HttpService for Http {
             request.headers_mut().insert(AUTHORIZATION, token.clone());
         }
         let timeout = REQUEST_TIMEOUT + Duration::from_secs(size / BYTES_PER_SECOND_MIN);
-        let client = match &self.proxied {
+        let clients = match &self.proxied {
             Some((urls, proxied)) if urls.intercept(request.uri()).is_some() => proxied,
             _ => &self.direct,
         };
+        let is_get = request.method() == Method::GET;
+        let client = if is_get { &clients.for_get } else { &clients.for_others };
         match tokio::time::timeout(timeout, client.send(request.map(http::boxed))).await {
             Ok(Ok(response)) => Ok(response.map(Into::into)),
             Ok(Err(error)) => Err(HttpError::new(HttpErrorKind::Request, error)),

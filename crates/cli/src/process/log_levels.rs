@@ -120,7 +120,11 @@ impl State {
             }
             around = name.rsplit_once("::").map(|(around, _)| around);
         }
-        self.root
+        match self.root {
+            // The library logs each retry of each request. Its callers log the outage once.
+            LogLevel::Info if part.starts_with("object_store::") => LogLevel::Warn,
+            root => root,
+        }
     }
 
     fn lets_through(&self, metadata: &Metadata<'_>) -> bool {
@@ -228,6 +232,7 @@ mod tests {
         let of = |part: &str| levels.levels().get(part).copied();
         assert_eq!(of("broker"), Some(LogLevel::Info));
         assert_eq!(of("broker::node"), None);
+        assert_eq!(levels.state().level_of("object_store::client::retry"), LogLevel::Warn);
         levels.set_level("broker", Some(LogLevel::Trace));
         levels.set_level(ROOT_LOGGER, Some(LogLevel::Fatal));
         assert_eq!(of("broker"), Some(LogLevel::Trace));

@@ -41,6 +41,8 @@ pub struct TieringSettings {
     pub custom_metadata_bytes_max: usize,
     /// `follower.fetch.last.tiered.offset.enable`.
     pub skips_tiered_records: bool,
+    /// `klamm.remote.storage.keep.orphans`.
+    pub keeps_orphans: bool,
     pub metadata_topic: MetadataTopicSettings,
 }
 
@@ -82,6 +84,7 @@ impl TieringSettings {
             custom_metadata_bytes_max: settings
                 .number("remote.log.metadata.custom.metadata.max.bytes")?,
             skips_tiered_records: settings.boolean("follower.fetch.last.tiered.offset.enable")?,
+            keeps_orphans: settings.boolean("klamm.remote.storage.keep.orphans")?,
             metadata_topic: MetadataTopicSettings {
                 partition_count: metadata_number(settings, partitions, 1)?.unwrap_or(50),
                 replication_factor: metadata_number(settings, factor, 1)?,

@@ -10,12 +10,16 @@
 //!   replaces the log that the earlier one wrote.
 //! - No replica counts as in sync because the backup says so: the unclean recovery compares the
 //!   logs of all replicas.
+//! - A topic that the backup lacks does not count as deleted: its remote segments are kept.
 
-use protocol::generated::metadata::{MetadataRecord, PartitionRecord, ProducerIdsRecord};
+use protocol::generated::metadata::{
+    ConfigRecord, MetadataRecord, PartitionRecord, ProducerIdsRecord,
+};
 use protocol::mutant;
+use protocol::topic_names::REMOTE_LOG_METADATA;
 
 use crate::features::MetadataVersion;
-use crate::image::{MetadataImage, NO_LEADER, Provenance};
+use crate::image::{MetadataImage, NO_LEADER, Provenance, ResourceKind};
 use crate::record::VersionedRecord;
 
 /// Added to the age of the backup, for clock skew.
@@ -24,6 +28,7 @@ const MARGIN_MS: i64 = 24 * 60 * 60 * 1000;
 const MS_PER_EPOCH: i64 = 100;
 const OFFSETS_PER_MS: i64 = 100;
 const PRODUCER_IDS_PER_MS: i64 = 1000;
+const KEEP_ORPHANS: &str = "klamm.remote.storage.keep.orphans";
 
 /// The snapshot that replaces a backup.
 #[derive(Debug, Clone, PartialEq)]
@@ -85,6 +90,15 @@ fn advance_by(
     let mut advanced = image.clone();
     let producer_ids = ProducerIdsRecord { broker_id: -1, broker_epoch: -1, next_producer_id };
     advanced.replay(&MetadataRecord::ProducerIds(producer_ids)).expect("the next id has grown");
+    if image.topics().by_name(REMOTE_LOG_METADATA).is_some() {
+        let keep_orphans = ConfigRecord {
+            resource_type: ResourceKind::BROKER.0,
+            resource_name: String::new(),
+            name: KEEP_ORPHANS.to_owned(),
+            value: Some("true".to_owned()),
+        };
+        advanced.replay(&MetadataRecord::Config(keep_orphans)).expect("any key can be set");
+    }
     let mut records = advanced.to_records(version).records;
     for each in &mut records {
         match &mut each.record {
@@ -124,6 +138,7 @@ mod tests {
 
     use super::*;
     use crate::features::METADATA_VERSION;
+    use crate::image::ConfigResource;
 
     const TOPIC: Uuid = Uuid::from_u128(500);
     const LAST: Provenance = Provenance { offset: 40, epoch: 3, appended_wall_ms: 10 * MARGIN_MS };
@@ -192,6 +207,20 @@ mod tests {
         assert!(backup().cluster().is_active(1) && !image.cluster().is_active(1));
         let partition = image.topics().partition(TOPIC, 0).unwrap();
         assert_eq!((partition.leader, partition.isr.len()), (NO_LEADER, 0));
+    }
+
+    #[test]
+    fn a_restore_of_a_tiered_cluster_keeps_the_remote_segments_of_later_topics() {
+        let keeps_orphans = |backup: &MetadataImage| {
+            let restored = advance(backup, LAST, None, LAST.appended_wall_ms).unwrap();
+            let image = image_of(restored.records.into_iter().map(|each| each.record));
+            image.configs().value(&ConfigResource::all_brokers(), KEEP_ORPHANS) == Some("true")
+        };
+        let mut backup = backup();
+        assert!(!keeps_orphans(&backup));
+        let (name, topic_id) = (REMOTE_LOG_METADATA.to_owned(), Uuid::from_u128(501));
+        backup.replay(&MetadataRecord::Topic(TopicRecord { name, topic_id })).unwrap();
+        assert!(keeps_orphans(&backup));
     }
 
     #[test]

@@ -5,7 +5,8 @@
 //! be a broker of Kafka.
 //!
 //! Invariant: a segment is an orphan only by cluster metadata that is newer than its records. A
-//! broker that lags would otherwise take a new topic for a deleted one.
+//! broker that lags would otherwise take a new topic for a deleted one. Restored metadata is older,
+//! so the restore sets `klamm.remote.storage.keep.orphans`.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -22,20 +23,25 @@ use tracing::{info, warn};
 
 use super::expiration::DELETED_COUNT_MAX;
 use super::metadata_topic::RESPONSE_TIMEOUT;
+use super::status::CHECK;
 use super::upkeep::FirstSeen;
 use super::{RemoteLog, TierError};
 use crate::effective_config::TopicConfigs;
+use crate::findings::Finding;
 
 type Orphans = Vec<(PartitionName, Vec<Arc<RemoteSegment>>)>;
 
 impl RemoteLog {
     pub(super) async fn delete_orphans(self: Arc<Self>) {
         let (mut seen, mut is_failing) = (FirstSeen::default(), false);
+        let mut _raised = None;
         while self.sleep(Duration::from_millis(self.settings().interval_ms)).await.is_ok() {
             let orphans = self.due_orphans(&mut seen);
+            let finding = kept_finding(&orphans).filter(|_| self.settings().keeps_orphans);
+            _raised = finding.map(|it| self.parts.environment.findings.raise(it));
             let deleted = self.delete_confirmed(orphans).await;
             if let (Err(error @ TierError::Failed(_)), false) = (&deleted, is_failing) {
-                warn!("delete the remote segments of a deleted topic: {error}; retrying");
+                warn!("deleting the remote segments of a deleted topic has failed: {error}");
             }
             is_failing = deleted.is_err();
         }
@@ -73,7 +79,7 @@ impl RemoteLog {
     }
 
     async fn delete_confirmed(&self, orphans: Orphans) -> Result<(), TierError> {
-        if orphans.is_empty() {
+        if orphans.is_empty() || self.settings().keeps_orphans {
             return Ok(());
         }
         let caught_up =
@@ -121,4 +127,20 @@ impl RemoteLog {
                 && self.parts.config.of_topic(&name.topic, image).log.tier.is_none()
         })
     }
+}
+
+fn kept_finding(orphans: &Orphans) -> Option<Finding> {
+    let (name, _) = orphans.first()?;
+    let next_step = "Copy the objects that you need. Then run `klamm configs --alter \
+                     --broker-defaults --delete-config klamm.remote.storage.keep.orphans`.";
+    Some(Finding {
+        check: CHECK,
+        is_critical: false,
+        message: format!(
+            "The store keeps segments of partitions that the cluster lacks or does not tier, such \
+             as {name}."
+        ),
+        next_step: next_step.to_owned(),
+        partitions: Vec::new(),
+    })
 }

@@ -20,7 +20,9 @@ use crate::partitions::LocalPartition;
 const INTERVAL_MS_MAX: u64 = 5_000;
 /// A disk that fills sooner makes an outage critical.
 const URGENT_SECONDS: u64 = 6 * 3600;
-const CHECK: &str = "remote-storage";
+/// The shortest outage whose disk usage is extrapolated.
+const FORECAST_MS_MIN: u64 = 3_000;
+pub(super) const CHECK: &str = "remote-storage";
 
 /// The problems of one partition.
 #[derive(Default)]
@@ -65,7 +67,7 @@ impl RemoteLog {
             Err(TierError::Failed(error))
                 if failures.insert(operation, error.clone()).is_none() =>
             {
-                warn!("{name}: {operation} has failed: {error}; retrying");
+                warn!("{name}: {operation} has failed, and will be retried: {error}");
             }
             Ok(_) if failures.remove(&operation).is_some() => {
                 info!("{name}: {operation} works again")
@@ -79,7 +81,7 @@ impl RemoteLog {
         let mut raised: Vec<RaisedFinding> = Vec::new();
         let (mut probe_error, mut outage) = (self.probe().await, None);
         if let Some(error) = &probe_error {
-            warn!("remote storage is unusable: {error}; segments stay on the local disks");
+            warn!("remote storage is unusable, so segments stay on the local disks: {error}");
         }
         loop {
             let partitions = self.tiered_partitions();
@@ -144,10 +146,12 @@ impl RemoteLog {
             *outage = None;
             return None;
         };
-        let seconds = self.seconds_until_full(outage).await;
+        let seconds = self.seconds_until_full(outage).await.filter(|_| lag_bytes > 0);
         let forecast = seconds.map_or_else(String::new, |seconds| {
             format!(" At the present rate, a log directory is full in {} minutes.", seconds / 60)
         });
+        let next_step = "Check the store, its address and the credentials. Segments stay on the \
+                         local disks until they are copied, and the broker retries by itself.";
         Some(Finding {
             check: CHECK,
             is_critical: seconds.is_some_and(|seconds| seconds < URGENT_SECONDS),
@@ -157,10 +161,7 @@ impl RemoteLog {
                 self.local,
                 lag_bytes >> 20
             ),
-            next_step:
-                "Check the store, its address and the credentials. Segments stay on the local \
-                        disks until they are copied, and the broker retries by itself."
-                    .to_owned(),
+            next_step: next_step.to_owned(),
             partitions: affected,
         })
     }
@@ -175,12 +176,13 @@ impl RemoteLog {
         let now_ms = self.now_ms();
         let began = outage
             .get_or_insert_with(|| Outage { began_ms: now_ms, usable_bytes: usable_bytes.clone() });
+        let elapsed_ms = now_ms.saturating_sub(began.began_ms);
         let seconds = began.usable_bytes.iter().zip(usable_bytes).filter_map(|(before, now)| {
-            let left_ms = (u128::from(now) * u128::from(now_ms - began.began_ms))
+            let left_ms = (u128::from(now) * u128::from(elapsed_ms))
                 .checked_div(before.checked_sub(now)?.into());
             u64::try_from(left_ms? / 1000).ok()
         });
-        seconds.min()
+        seconds.min().filter(|_| elapsed_ms >= FORECAST_MS_MIN)
     }
 
     fn findings_of(&self, partition: &LocalPartition) -> Vec<Finding> {
@@ -207,10 +209,10 @@ impl RemoteLog {
                         segments.chain(lineage, offset).next().map(|link| link.offsets.start);
                     offset..next.unwrap_or(Offset(i64::MAX)).min(log.local_start_offset())
                 });
-            let damaged = segments
-                .damaged()
-                .next()
-                .map(|(it, damage)| (Arc::clone(it), damage.reason.clone()));
+            let first = segments.damaged().min_by_key(|(segment, _)| segment.offsets.start);
+            let damaged = first.map(|(segment, damage)| {
+                (Arc::clone(segment), damage.reason.clone(), segments.damaged().count())
+            });
             (gap, damaged)
         });
         let (gap, damaged) = found.ok().filter(|_| partition.is_leader()).unwrap_or_default();
@@ -229,7 +231,7 @@ impl RemoteLog {
                 ),
             )
         });
-        let damaged = damaged.map(|(segment, reason)| {
+        let damaged = damaged.map(|(segment, reason, count)| {
             let is_lost =
                 segment.offsets.start.max(log.log_start_offset()) < log.local_start_offset();
             let next_step = match is_lost {
@@ -239,7 +241,12 @@ impl RemoteLog {
                 ),
                 false => "Wait: the broker uploads its local copy again.".to_owned(),
             };
-            finding(is_lost, format!("The {segment} of {name} is damaged: {reason}."), next_step)
+            let total = match count {
+                1 => String::new(),
+                _ => format!(" It is the first of {count} damaged segments."),
+            };
+            let message = format!("The {segment} of {name} is damaged: {reason}.{total}");
+            finding(is_lost, message, next_step)
         });
         let unknown = tiered.status().unknown.clone().filter(|_| partition.is_leader()).map(
             |(key, count)| {

@@ -20,6 +20,9 @@ pub(super) const KLAMM_KEYS: &[ConfigKey] = keys! {
     "klamm.quorum.anonymous.voters", Boolean, Is("false"), Any, ReadOnly, Used,
         "Whether a controller with allow.everyone.if.no.acl.found accepts anyone's Raft requests \
          until it has loaded the ACLs. Otherwise the voters must be super users.";
+    "klamm.remote.storage.keep.orphans", Boolean, Is("false"), Any, ClusterWide, Used,
+        "Whether brokers keep the remote segments of topics that the cluster lacks or does not \
+         tier. A restore of the cluster metadata sets it.";
     "klamm.remote.storage.url", Text, Null, NotEmpty, ReadOnly, Used,
         "Store for tiered storage: s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX \
          or file:///DIRECTORY, with the parameters region, endpoint, account, sse and kms-key.";

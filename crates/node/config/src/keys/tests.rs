@@ -117,6 +117,8 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.metrics.names",
             "klamm.protocol.legacy",
             "klamm.quorum.anonymous.voters",
+            "klamm.remote.storage.keep.orphans",
+            "klamm.remote.storage.url",
             "klamm.scrub.interval.ms",
             "klamm.scrub.io.max.bytes.per.second",
             "klamm.unclean.recovery.timeout.ms",

@@ -80,7 +80,8 @@ pub(super) fn decode(
     object: &[u8],
     manifest: &[u8],
 ) -> Result<(Indexes, Chunks), Malformed> {
-    let manifest: Value = serde_json::from_slice(manifest).map_err(|_| invalid("JSON"))?;
+    let manifest: Value = serde_json::from_slice(manifest)
+        .map_err(|_| Malformed::new("the manifest is not valid JSON"))?;
     if manifest["version"] != "1" {
         return Err(invalid("version"));
     }

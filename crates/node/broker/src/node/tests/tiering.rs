@@ -1,5 +1,7 @@
 //! Tiered storage in a cluster whose store is in memory.
 
+mod kills;
+
 use super::cluster::{CONTROLLER, Machines, SECOND, create_replicated};
 use super::replicated::away::{append_in_transaction, end_transaction};
 use super::replicated::{Cluster, append_to, configure, replica};
@@ -370,6 +372,28 @@ async fn the_objects_of_a_deleted_topic_are_removed_although_its_leader_is_down(
         cluster.until("the store is empty", |it| it.object_count() == 0).await;
     };
     cluster.restart(cluster.registered().0, "", delete).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn orphans_are_kept_and_reported_until_their_key_is_deleted() {
+    let cluster = Cluster::tiered(1, 1, "", "4000").await;
+    cluster.fill(10).await;
+    cluster.until_local_start(6).await;
+    let keep = |value| {
+        let key = "klamm.remote.storage.keep.orphans";
+        configure(&cluster, ConfigResource::all_brokers(), key, value)
+    };
+    keep(Some("true")).await;
+    cluster.set("remote.log.delete.on.disable", "true").await;
+    cluster.set("remote.storage.enable", "false").await;
+    pass(600 * SECOND).await;
+    assert_eq!(cluster.object_count(), 9);
+    assert!(findings(&cluster.brokers[0]).iter().any(|it| it.message.contains("such as t-0")));
+
+    keep(None).await;
+    cluster.until("the store is empty", |it| it.object_count() == 0).await;
+    cluster.until_healthy().await;
     cluster.stop().await;
 }
 
