@@ -15,6 +15,7 @@ use anyhow::{Context, Result, bail, ensure};
 use super::directories::{self, DIRECTORIES, FIRST_DIRECTORY};
 use super::faults::{Fault, Kind};
 use super::nodes::Nodes;
+use super::tier::Tier;
 use crate::tool::COMMAND_SECONDS_MAX;
 use crate::workspace;
 
@@ -127,6 +128,10 @@ impl Cluster {
         self.folder_of_controller(node).unwrap_or_else(of_broker)
     }
 
+    fn tier(&self) -> Tier {
+        Tier::new(self.directory.parent().expect("it is in the folder of the run"))
+    }
+
     fn folder_of_controller(&self, node: u16) -> Option<PathBuf> {
         let folder = self.directory.join(format!("node-{node}"));
         folder.exists().then_some(folder)
@@ -180,6 +185,10 @@ impl Nodes for Cluster {
         self.run(&["start", &node.to_string()])
     }
 
+    fn start_all(&self) -> Result<()> {
+        self.run(&["start"])
+    }
+
     fn stop_node(&self, node: u16) -> Result<()> {
         self.run(&["stop", &node.to_string()])
     }
@@ -216,6 +225,7 @@ impl Nodes for Cluster {
         match fault.kind {
             Kind::FailDirectory => directories::fail(self, fault, node),
             Kind::Empty => self.kill_node(node),
+            Kind::StoreOutage => self.tier().disconnect(),
             other => bail!("carry out {other:?}: it needs machines"),
         }
     }
@@ -224,6 +234,7 @@ impl Nodes for Cluster {
         match fault.kind {
             Kind::FailDirectory => directories::mend(self, fault, node),
             Kind::Empty => directories::start_empty(self, node),
+            Kind::StoreOutage => self.tier().connect(),
             other => bail!("mend {other:?}: it needs machines"),
         }
     }

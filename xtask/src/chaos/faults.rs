@@ -31,6 +31,8 @@ pub(super) enum Kind {
     ClockAhead,
     ClockBehind,
     Disk(DiskFault),
+    /// No broker reaches the store of `--tier`.
+    StoreOutage,
 }
 
 /// A fault of `--disks`.
@@ -150,19 +152,33 @@ pub(super) fn plan(
 ) -> Vec<Fault> {
     let mut deck = DECK.to_vec();
     deck.retain(|kind| is_wanted(*kind) && (has_replicas || *kind != Kind::Empty));
-    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| Fault {
-        kind,
-        partition: random.u32(..partitions),
-        is_beside: random.u64(..4) == 0,
-        is_brief: random.u64(..3) == 0 || !has_replicas,
-        lasts: Duration::ZERO,
-        directory: random.usize(..2),
-        second: None,
-        seed: 0,
+    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| {
+        fault_of_process(random, kind, partitions, has_replicas)
     })
 }
 
-/// The same for nodes that have a machine each.
+/// The same with outages of the store, on their own and during one in four other faults.
+pub(super) fn plan_for_tier(
+    seed: u64,
+    count: usize,
+    partitions: u32,
+    has_replicas: bool,
+    is_wanted: impl Fn(Kind) -> bool,
+) -> Vec<Fault> {
+    let mut deck = Vec::from_iter(DECK.into_iter().chain([Kind::StoreOutage]));
+    deck.retain(|kind| is_wanted(*kind) && (has_replicas || *kind != Kind::Empty));
+    deal(&mut Rng::with_seed(seed), &deck, count, |random, kind| {
+        let fault = fault_of_process(random, kind, partitions, has_replicas);
+        if kind == Kind::StoreOutage {
+            let lasts = Duration::from_millis(random.u64(LASTS_MS_MAX / 4..LASTS_MS_MAX));
+            Fault { is_brief: false, lasts, ..fault }
+        } else {
+            Fault { second: (random.u64(..4) == 0).then_some(Kind::StoreOutage), ..fault }
+        }
+    })
+}
+
+/// The faults for nodes that have a machine each.
 pub(super) fn plan_for_machines(
     seed: u64,
     count: usize,
@@ -209,6 +225,19 @@ pub(super) fn plan_for_disks(
     })
 }
 
+fn fault_of_process(random: &mut Rng, kind: Kind, partitions: u32, has_replicas: bool) -> Fault {
+    Fault {
+        kind,
+        partition: random.u32(..partitions),
+        is_beside: random.u64(..4) == 0,
+        is_brief: random.u64(..3) == 0 || !has_replicas,
+        lasts: Duration::ZERO,
+        directory: random.usize(..2),
+        second: None,
+        seed: 0,
+    }
+}
+
 fn deal(
     random: &mut Rng,
     kinds: &[Kind],
@@ -245,6 +274,7 @@ mod tests {
             assert!(deck.iter().all(|kind| kinds.contains(kind)), "{kinds:?}");
         };
         has_all(plan(1, DECK.len(), 6, true, |_| true), &DECK);
+        has_all(plan_for_tier(1, DECK.len() + 1, 6, true, |_| true), &[Kind::StoreOutage]);
         let count = DECK_OF_MACHINES.len();
         has_all(plan_for_machines(1, count, 6, |_| true), &DECK_OF_MACHINES);
         let deck = DECK_OF_DISKS.map(Kind::Disk);

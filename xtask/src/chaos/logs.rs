@@ -43,11 +43,16 @@ impl Logs {
         Ok(Self(logs))
     }
 
-    /// Replicas that are missing, or differ from that of the first broker in any byte.
+    /// Replicas that are missing, or differ from that of the first broker in any byte. Those of
+    /// `tiered_topics` have different local starts, so only their common ends are compared.
     ///
     /// # Errors
     /// When a file cannot be read.
-    pub(super) fn differences(&self, replicas: usize) -> Result<Vec<Violation>> {
+    pub(super) fn differences(
+        &self,
+        replicas: usize,
+        tiered_topics: &[&str],
+    ) -> Result<Vec<Violation>> {
         let promise = "all replicas have the same bytes";
         let mut found = Vec::new();
         for (partition, brokers) in &self.0 {
@@ -58,8 +63,16 @@ impl Logs {
             let mut replicas = brokers.iter();
             let Some((first, segments)) = replicas.next() else { continue };
             let expected = content(segments)?;
+            let is_tiered =
+                partition.rsplit_once('-').is_some_and(|(topic, _)| tiered_topics.contains(&topic));
             for (broker, segments) in replicas {
-                if let Some(at) = first_difference(&expected, &content(segments)?) {
+                let actual = content(segments)?;
+                let shared = expected.len().min(actual.len());
+                let start = |bytes: &[u8]| if is_tiered { bytes.len() - shared } else { 0 };
+                let skipped = start(&expected);
+                if let Some(at) = first_difference(&expected[skipped..], &actual[start(&actual)..])
+                {
+                    let at = skipped + at;
                     let case = format!("{partition} on {first} and {broker}, from byte {at} on");
                     found.push(Violation::new(promise, case));
                 }
@@ -85,11 +98,7 @@ impl Logs {
     /// # Errors
     /// When `klamm dump-log` fails.
     pub(super) fn copies(&self, program: &Path, topic: &str) -> Result<BTreeMap<Position, Copied>> {
-        self.each_record(program, topic, |key, value| {
-            let (sequence, transaction) = value.split_once(' ')?;
-            let transaction = transaction.to_owned();
-            Some(Copied { record: record(key, sequence)?, transaction })
-        })
+        self.each_record(program, topic, copied)
     }
 
     /// Reads each record from its key and its value.
@@ -148,7 +157,12 @@ impl Logs {
     }
 }
 
-fn record(key: &str, value: &str) -> Option<Record> {
+pub(super) fn copied(key: &str, value: &str) -> Option<Copied> {
+    let (sequence, transaction) = value.split_once(' ')?;
+    Some(Copied { record: record(key, sequence)?, transaction: transaction.to_owned() })
+}
+
+pub(super) fn record(key: &str, value: &str) -> Option<Record> {
     Some(Record { key: key.to_owned(), sequence: value.parse().ok()? })
 }
 

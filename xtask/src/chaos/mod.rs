@@ -23,6 +23,7 @@ mod run;
 mod secure;
 mod storm;
 mod strike;
+mod tier;
 mod watch;
 
 use std::collections::BTreeMap;
@@ -77,6 +78,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
         Options { is_cut: true, .. } => "cut".to_owned(),
         Options { has_disk_faults: true, .. } => format!("disks-seed-{seed}"),
         Options { is_network: true, .. } => format!("network-seed-{seed}"),
+        Options { has_tier: true, .. } => format!("tier-seed-{seed}"),
         Options { is_secure: true, .. } => format!("secure-seed-{seed}"),
         _ => format!("seed-{seed}"),
     };

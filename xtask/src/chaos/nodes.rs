@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
-use anyhow::Result;
+use anyhow::{Result, bail};
 
 use super::faults::Fault;
 use crate::{tool, workspace};
@@ -32,6 +32,14 @@ pub(super) trait Nodes {
     /// # Errors
     /// When it is not ready in time.
     fn start_node(&self, node: u16) -> Result<()>;
+
+    /// Starts all nodes of a stopped cluster, and returns when they are ready.
+    ///
+    /// # Errors
+    /// When one is not ready in time.
+    fn start_all(&self) -> Result<()> {
+        bail!("start all nodes: only processes on this machine support it")
+    }
 
     /// Stops a node cleanly.
     ///

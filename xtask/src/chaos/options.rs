@@ -22,6 +22,8 @@ pub(super) struct Options {
     pub(super) is_secure: bool,
     /// Adds a share group.
     pub(super) has_queue: bool,
+    /// Tiers the clients' topics, and adds outages of the store.
+    pub(super) has_tier: bool,
     pub(super) faults: usize,
     /// Decides which faults there are, and in which order. None: another one each time.
     pub(super) seed: Option<u64>,
@@ -53,6 +55,7 @@ impl Options {
                 "--disks" => options.has_disk_faults = true,
                 "--secure" => options.is_secure = true,
                 "--queue" => options.has_queue = true,
+                "--tier" => options.has_tier = true,
                 "--faults" => options.faults = number(word, value()?)?,
                 "--seed" => options.seed = Some(number(word, value()?)?),
                 "--client" => options.clients.push(client(value()?)?),
@@ -81,6 +84,10 @@ impl Options {
             "--secure goes with neither --cut nor --network"
         );
         ensure!(!options.has_queue || !options.is_secure, "--queue excludes --secure");
+        ensure!(
+            !options.has_tier || !(options.is_cut || options.is_network),
+            "--tier excludes --cut, --disks and --network"
+        );
         if options.clients.is_empty() {
             options.clients = CLIENTS.map(str::to_owned).into();
         }
@@ -136,6 +143,7 @@ mod tests {
         check("--network --cut", "--network goes with neither --cut nor --replicas");
         check("--secure --cut", "--secure goes with neither --cut nor --network");
         check("--disks --secure", "--disks excludes --cut, --network, --replicas and --secure");
+        check("--tier --disks", "--tier excludes --cut, --disks and --network");
         check("--client c", "--client is one of java, librdkafka, franz-go, not `c`");
         check("slowly", "read arguments: `slowly` is not an option of chaos");
     }

@@ -16,6 +16,7 @@ use super::logs::{Logs, OFFSETS_TOPIC};
 use super::nodes::Nodes;
 use super::options::Options;
 use super::queue::Queue;
+use super::tier::{self, TIERED_TOPICS, Tier};
 use super::watch::Watch;
 
 pub(super) const TOPIC: &str = "chaos";
@@ -38,6 +39,7 @@ pub(super) struct Run<N> {
     clients: Vec<Client>,
     idle_topic: Option<IdleTopic>,
     queue: Option<Queue>,
+    tier: Option<Tier>,
 }
 
 impl<N: Nodes> Run<N> {
@@ -61,6 +63,9 @@ impl<N: Nodes> Run<N> {
         };
         cluster.create_topic(TOPIC, replicas)?;
         cluster.create_topic(COPIES, replicas)?;
+        if options.has_tier {
+            tier::enable(&cluster)?;
+        }
         let brokers = cluster.brokers().map(|id| (id, cluster.metrics_address(id)));
         let watch = Watch::start(brokers.collect());
         let journal = Arc::new(Journal::new(names));
@@ -82,6 +87,7 @@ impl<N: Nodes> Run<N> {
             clients,
             idle_topic,
             queue,
+            tier: options.has_tier.then(|| Tier::new(folder)),
         })
     }
 
@@ -114,14 +120,29 @@ impl<N: Nodes> Run<N> {
             expect("idle partitions keep their records", idle_topic.check(&self.cluster));
         }
         expect("the cluster stops cleanly", self.cluster.stop());
-        found.extend(self.panics()?);
         let topics = [TOPIC, COPIES, IDLE_TOPIC, OFFSETS_TOPIC, TRANSACTIONS];
         let logs = Logs::find(&self.cluster, &topics)?;
-        found.extend(logs.differences(self.replicas)?);
-        let log = logs.records(self.cluster.program(), TOPIC)?;
+        let tiered_topics: &[&str] = if self.tier.is_some() { &TIERED_TOPICS } else { &[] };
+        found.extend(logs.differences(self.replicas, tiered_topics)?);
         let commits = logs.commits(self.cluster.program(), TOPIC)?;
-        let copies = logs.copies(self.cluster.program(), COPIES)?;
-        let history = History { clients: self.journal.take(), log, copies, commits };
+        let mut history = History { clients: self.journal.take(), commits, ..History::default() };
+        let of_tier = match &self.tier {
+            Some(tier) => tier.finish(&self.cluster, self.partitions as u32, &mut history),
+            None => {
+                history.log = logs.records(self.cluster.program(), TOPIC)?;
+                history.copies = logs.copies(self.cluster.program(), COPIES)?;
+                Ok(Vec::new())
+            }
+        };
+        found.extend(self.panics()?);
+        match of_tier {
+            Ok(violations) => found.extend(violations),
+            // Without the logs, every record would count as lost.
+            Err(error) => {
+                found.push(Violation::new("the tier serves every record", format!("{error:#}")));
+                return Ok(found);
+            }
+        }
         for (client, events) in &history.clients {
             println!("{client}: {}", Work::of(events));
         }

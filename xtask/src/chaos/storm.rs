@@ -18,6 +18,7 @@ use super::options::Options;
 use super::run::{LOAD_TOPIC, Run, TOPIC, WITHIN, properties};
 use super::secure;
 use super::strike::{mend, strike};
+use super::tier::Tier;
 
 pub(super) const BROKERS: u16 = 3;
 pub(super) const PARTITIONS: u32 = 6;
@@ -37,10 +38,15 @@ pub(super) fn run(
 ) -> Result<Vec<Violation>> {
     let has_replicas = options.replicas > 1;
     let faults = wanted(options, |is_wanted| {
-        faults::plan(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
+        if options.has_tier {
+            faults::plan_for_tier(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
+        } else {
+            faults::plan(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
+        }
     })?;
     let cluster = Cluster::new(program, folder, BROKERS)?;
-    let further = |node| properties(node, options.replicas);
+    let of_tier = if options.has_tier { Tier::new(folder).create()? } else { String::new() };
+    let further = |node| properties(node, options.replicas) + &of_tier;
     let listener = if options.is_secure {
         secure::start(root, &cluster, further)?
     } else {
@@ -154,6 +160,7 @@ fn description(kind: Kind, broker: &str) -> String {
         Kind::Delay => format!("delay packets of {broker}"),
         Kind::ClockAhead => format!("put the clock of {broker} forward"),
         Kind::ClockBehind => format!("put the clock of {broker} back"),
+        Kind::StoreOutage => "make the store unavailable".to_owned(),
         Kind::Cut(Way::All) => format!("cut {broker} off"),
         Kind::Cut(Way::Incoming) => format!("cut the way to {broker}"),
         Kind::Cut(Way::Outgoing) => format!("cut the way from {broker}"),
