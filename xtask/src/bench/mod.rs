@@ -276,6 +276,7 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         }
         Chosen::Groups => GROUPS.measure_with_load(bench, options, record)?,
         Chosen::Schemas => SCHEMAS.measure_with_load(bench, options, record)?,
+        Chosen::Tiered => bench.rounds(options, scripts::visit_tiered, record)?,
         Chosen::ZooKeeper => ZOOKEEPER.measure_with_load(bench, options, record)?,
         Chosen::Clients => {
             let libraries = clients::libraries(root)?;

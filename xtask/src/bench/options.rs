@@ -46,6 +46,8 @@ pub(super) enum Chosen {
     Groups,
     /// The schema registry, its serdes and its validation, in rounds.
     Schemas,
+    /// Tiered storage on a directory and on S3.
+    Tiered,
     /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
     ZooKeeper,
     /// A clean release build.
@@ -211,6 +213,7 @@ impl Options {
                 "console" => options.choose(Chosen::Console)?,
                 "groups" => options.choose(Chosen::Groups)?,
                 "schemas" => options.choose(Chosen::Schemas)?,
+                "tiered" => options.choose(Chosen::Tiered)?,
                 "zookeeper" => options.choose(Chosen::ZooKeeper)?,
                 "txn" => options.choose(Chosen::Transactions)?,
                 "cluster" => options.choose(Chosen::Cluster)?,
@@ -228,18 +231,29 @@ impl Options {
         options.kafka_rounds =
             kafka_rounds.unwrap_or(if options.has_references { u32::MAX } else { 0 });
         options.size.stall_repeats = stall_repeats.unwrap_or(options.size.stall_repeats);
-        // These take long, or repeat their measurements within a round.
-        let usual = match options.chosen {
-            Chosen::Failover | Chosen::Console | Chosen::Recovery | Chosen::Build => {
-                if options.writes_page { PAGE_ROUNDS_MIN } else { 1 }
-            }
-            Chosen::Growth => PAGE_ROUNDS_MIN,
-            _ => options.rounds,
-        };
-        options.rounds = rounds.unwrap_or(usual);
+        options.rounds = rounds.unwrap_or_else(|| options.usual_rounds());
         ensure!(options.rounds > 0, "read --rounds: at least one is needed");
         options.check()?;
         Ok(options)
+    }
+
+    const fn usual_rounds(&self) -> u32 {
+        // These take long, or repeat their measurements within a round.
+        match self.chosen {
+            Chosen::Failover
+            | Chosen::Console
+            | Chosen::Tiered
+            | Chosen::Recovery
+            | Chosen::Build => {
+                if self.writes_page {
+                    PAGE_ROUNDS_MIN
+                } else {
+                    1
+                }
+            }
+            Chosen::Growth => PAGE_ROUNDS_MIN,
+            _ => self.rounds,
+        }
     }
 
     /// Rejects options that do not fit together.
@@ -256,13 +270,14 @@ impl Options {
                 | Chosen::Rates
                 | Chosen::Schemas
                 | Chosen::Streams
+                | Chosen::Tiered
                 | Chosen::Transactions
                 | Chosen::ZooKeeper
         );
         ensure!(
             self.only.is_none() || has_choice,
             "read --only: it is for acls, cluster, connect, console, failover, groups, growth, \
-             rates, schemas, streams, txn and zookeeper"
+             rates, schemas, streams, tiered, txn and zookeeper"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
@@ -315,8 +330,8 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, failover, tls, acls, client, streams, \
-             connect, console, zookeeper, groups, growth, --recovery, --slow-disk, --scale, \
-             --build, --again"
+             connect, console, zookeeper, groups, growth, schemas, tiered, --recovery, \
+             --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

@@ -1,5 +1,6 @@
-//! `cargo xtask bench connect`, `console`, `groups`, `schemas` and `zookeeper`. In the results, the
-//! server `kafka` stands for the [baseline](super::servers::baseline) of the scenario.
+//! `cargo xtask bench connect`, `console`, `groups`, `schemas`, `tiered` and `zookeeper`. In the
+//! results, the server `kafka` stands for the [baseline](super::servers::baseline) of the
+//! scenario.
 //!
 //! The scenarios are in `benches/NAME/main.py`, which starts its processes with the harness of
 //! `tests/compat` and prints a JSON object of figures.
@@ -79,6 +80,33 @@ pub(super) const SCHEMAS: Script = Script {
     ],
 };
 
+const TIERED: Script = Script {
+    name: "tiered",
+    scenarios: &[
+        ("directory", &["upload_cpu_s_per_gb", "read_cpu_s_per_gb", "read_mb_per_s", "peak_mib"]),
+        ("s3", &["mb_per_s", "requests_per_gib"]),
+        ("restart", &["first_s", "all_s", "resident_mib"]),
+    ],
+};
+
+const TIERED_WITHOUT_BASELINE: Script = Script {
+    name: "tiered",
+    scenarios: &[
+        (
+            "live",
+            &[
+                "p99_ms",
+                "uploads_ratio",
+                "uploads_percent",
+                "readers_ratio",
+                "readers_percent",
+                "scrubbing_ratio",
+            ],
+        ),
+        ("idle", &["requests", "listings"]),
+    ],
+};
+
 pub(super) const ZOOKEEPER: Script = Script {
     name: "zookeeper",
     scenarios: &[
@@ -88,6 +116,18 @@ pub(super) const ZOOKEEPER: Script = Script {
         ("failover", &["median_ms", "max_ms"]),
     ],
 };
+
+/// Measures one server in the scenarios of tiered storage that it takes part in.
+///
+/// # Errors
+/// As [`Script::visit`].
+pub(super) fn visit_tiered(bench: &Bench, server: Server, keep: Keep) -> Result<()> {
+    TIERED.visit(bench, None, server, &mut *keep)?;
+    if server == Server::Kafka {
+        return Ok(());
+    }
+    TIERED_WITHOUT_BASELINE.visit(bench, None, server, keep)
+}
 
 impl Script {
     /// Builds the script's client, `load-NAME`, and measures all rounds.

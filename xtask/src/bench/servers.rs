@@ -106,6 +106,7 @@ pub(super) fn baseline(scenario: &str) -> &'static str {
         Some(("schemas", "reads")) => "nginx",
         Some(("schemas", "serde")) => "Java",
         Some(("schemas", _)) => "reference",
+        Some(("tiered", "s3")) => "rclone",
         _ => "Kafka",
     }
 }

@@ -378,6 +378,36 @@ pub(super) const TARGETS: &[Target] = &[
     ("schemas: id checks for 1.1 times the CPU of a produce", |it| {
         at_most_kafkas(it, "schemas-checks", "cpu_us", 1.1)
     }),
+    ("tiered storage: half the CPU per GB uploaded", |it| {
+        at_most_kafkas(it, "tiered-directory", "upload_cpu_s_per_gb", 0.5)
+    }),
+    ("tiered storage: half the CPU per GB of a cold read", |it| {
+        at_most_kafkas(it, "tiered-directory", "read_cpu_s_per_gb", 0.5)
+    }),
+    ("tiered storage: a tenth of the memory", |it| {
+        at_most_kafkas(it, "tiered-directory", "peak_mib", 0.1)
+    }),
+    ("tiered storage: one reader of S3 at 80 % of the rate of `rclone cat`", |it| {
+        at_least_kafkas(it, "tiered-s3", "mb_per_s", 0.8)
+    }),
+    ("tiered storage: at most 300 requests per GiB read", |it| {
+        at_most(it, "tiered-s3", "requests_per_gib", 300.0)
+    }),
+    ("tiered storage: p99 beside uploads at most 1.5 times that without", |it| {
+        at_most(it, "tiered-live", "uploads_ratio", 1.5)
+    }),
+    ("tiered storage: p99 beside 100 cold readers at most 1.5 times that without", |it| {
+        at_most(it, "tiered-live", "readers_ratio", 1.5)
+    }),
+    ("tiered storage: p99 beside scrubbing at most 1.5 times that without", |it| {
+        at_most(it, "tiered-live", "scrubbing_ratio", 1.5)
+    }),
+    ("tiered storage: a tenth of the time to restart with a million segments", |it| {
+        at_most_kafkas(it, "tiered-restart", "first_s", 0.1)
+    }),
+    ("tiered storage: 10,000 idle partitions cause no requests but the scrubber's", |it| {
+        worst(it, "tiered-idle", "requests", 0.0)
+    }),
     ("ZooKeeper: a third of the CPU per read", |it| {
         at_most_kafkas(it, "zookeeper-read", "cpu_us", 1.0 / 3.0)
     }),

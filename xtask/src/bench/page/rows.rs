@@ -379,6 +379,36 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
         "schemas-checks",
         &[("cpu_us", "CPU per record, µs", 2), ("other_cpu_us", "in another topic, µs", 2)],
     ),
+    (
+        "tiered-directory",
+        &[
+            ("upload_cpu_s_per_gb", "CPU per GB uploaded, s", 2),
+            ("read_cpu_s_per_gb", "CPU per GB read, s", 2),
+            ("read_mb_per_s", "read rate, MB/s", 0),
+            ("peak_mib", "peak resident memory, MiB", 0),
+        ],
+    ),
+    ("tiered-s3", &[("mb_per_s", "rate, MB/s", 0), ("requests_per_gib", "requests per GiB", 0)]),
+    (
+        "tiered-restart",
+        &[
+            ("first_s", "start until the first remote read, s", 2),
+            ("all_s", "until one of each partition, s", 2),
+            ("resident_mib", "resident memory, MiB", 0),
+        ],
+    ),
+    (
+        "tiered-live",
+        &[
+            ("p99_ms", "p99 alone, ms", 2),
+            ("uploads_ratio", "beside uploads / alone", 2),
+            ("uploads_percent", "time with uploads, %", 0),
+            ("readers_ratio", "beside 100 cold readers / alone", 2),
+            ("readers_percent", "time with readers, %", 0),
+            ("scrubbing_ratio", "beside scrubbing / alone", 2),
+        ],
+    ),
+    ("tiered-idle", &[("listings", "listings", 0), ("requests", "other requests", 0)]),
     ("zookeeper-read", ZOOKEEPER_REQUESTS),
     ("zookeeper-write", ZOOKEEPER_REQUESTS),
     (

@@ -1,0 +1,186 @@
+"""Measures tiered storage, for `cargo xtask bench tiered`.
+
+Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS. `kafka` selects the reference: rclone for `s3`, and none for
+`live` and `idle`. Each scenario derives its size from RECORDS. Prints the figures as a JSON object.
+"""
+
+import json
+import os
+import shutil
+import subprocess
+import sys
+import time
+from collections.abc import Callable
+from contextlib import ExitStack
+from pathlib import Path
+
+sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/compat/tiering"))
+
+from many_segments import restart
+from measured_node import GIB, MIB, RECORD_BYTES, Setup
+from measuring import Figures, cpu_seconds
+from process import KAFKA, Process
+from seaweed import Seaweed
+from waiting import Failure, expect
+
+LOAD = Path(__file__).resolve().parent.parent / "load/run"
+DELAY_SECONDS = 0.05
+READERS = 100
+WARM_UP_SECONDS = 1
+
+
+def directory(setup: Setup) -> Figures:
+    """Two topics of half the size warm the broker up."""
+    with setup.on_directory() as node:
+
+        def cycle(topic: str, records: int) -> Figures:
+            node.fill(topic, records, segment_bytes=records * RECORD_BYTES // 8)
+            os.sync()
+            node.reset_peak_memory()
+            before = cpu_seconds([node.process])
+            node.tier([topic])
+            uploaded = cpu_seconds([node.process])
+            count = node.first_local_offset(topic)
+            read_s = node.read(topic, count)
+            gigabytes = count * RECORD_BYTES / 1e9
+            return {
+                "upload_cpu_s_per_gb": (uploaded - before) / gigabytes,
+                "read_cpu_s_per_gb": (cpu_seconds([node.process]) - uploaded) / gigabytes,
+                "read_mb_per_s": gigabytes * 1000 / read_s,
+                "peak_mib": node.peak_memory_mib(),
+            }
+
+        for topic in ("first", "second"):
+            cycle(topic, setup.records // 2)
+        return cycle("measured", setup.records)
+
+
+def rclone() -> str:
+    """From PATH, or else from conda-forge."""
+    installation = KAFKA.resolve().parent.parent / ".kafka/rclone"
+    if found := shutil.which("rclone") or shutil.which(installation / "bin/rclone"):
+        return str(found)
+    if not shutil.which("micromamba"):
+        raise Failure("install rclone or micromamba")
+    subprocess.run(["micromamba", "create", "-qy", "-p", installation, "-c", "conda-forge", "rclone"], stdout=sys.stderr, check=True)
+    return str(installation / "bin/rclone")
+
+
+def rclone_cat(endpoint: str, prefix: str) -> float:
+    """The seconds for all segments below a prefix."""
+    keys = {"provider": "Other", "endpoint": endpoint, "region": "x"}
+    keys |= {"access-key-id": Seaweed.access_key, "secret-access-key": Seaweed.secret_key}
+    command = [rclone(), "cat", f":s3:{Seaweed.bucket}/{prefix}/", "--include=*.log", "--config=", "--quiet"]
+    command += [f"--s3-{key}={value}" for key, value in keys.items()]
+    started = time.monotonic()
+    subprocess.run(command, stdout=subprocess.DEVNULL, env={"AWS_EC2_METADATA_DISABLED": "true"}, check=True)
+    return time.monotonic() - started
+
+
+def s3(setup: Setup) -> Figures:
+    """Both read the segments that Klamm has uploaded, after a smaller topic."""
+    with setup.on_s3() as (node, seaweed, proxy):
+
+        def cycle(topic: str, records: int) -> Figures:
+            proxy.delay_seconds = 0
+            node.fill(topic, records, segment_bytes=records * RECORD_BYTES // 4)
+            node.tier([topic])
+            count, prefix = node.first_local_offset(topic), seaweed.names(f"{topic}-")[0].rpartition("/")[0]
+            os.sync()
+            proxy.delay_seconds = DELAY_SECONDS
+            proxy.requests.clear()
+            seconds = rclone_cat(proxy.url, prefix) if setup.is_reference else node.read(topic, count)
+            expect("segments were downloaded", any(".log" in path for _, path, _ in proxy.requests), True)
+            size = count * RECORD_BYTES
+            return {"mb_per_s": size / 1e6 / seconds, "requests_per_gib": len(proxy.requests) * GIB / size}
+
+        cycle("first", setup.records // 20)
+        return cycle("measured", setup.records // 2)
+
+
+def live(setup: Setup) -> Figures:
+    """The latency comes from `benches/load`, because Klamm's tools round it to milliseconds."""
+    seconds, topics = max(setup.seconds // 3, 1), [f"cold-{it}" for it in range(READERS)]
+    records = max(setup.records // READERS, 3 * MIB // 2 // RECORD_BYTES)
+    with setup.on_directory() as node:
+
+        def beside(work: Callable[[], object]) -> tuple[float, float]:
+            """The p99, and the percentage of its time that `work` has taken."""
+            os.sync()
+            written = node.local_bytes("live")
+            options = ["--bootstrap", node.servers[1], "--topic", "live", "--seconds", seconds, "--warm-up", WARM_UP_SECONDS]
+            with Process(setup.scratch, "latency", [LOAD, "latency", *options]) as load:
+                node.until("live traffic flows", lambda: load.check() or node.local_bytes("live") > written)
+                time.sleep(WARM_UP_SECONDS)
+                started = time.monotonic()
+                work()
+                percent = min((time.monotonic() - started) / seconds, 1) * 100
+                expect(f"the exit code of the load: {load.last_words()}", load.wait(seconds + 60), 0)
+            figures = json.loads(load.output.read_text().splitlines()[-1])
+            expect("lost records", figures["lost"], 0)
+            return figures["p99_ms"], percent
+
+        def read_all() -> None:
+            """The readers yield the CPU, as if they had machines of their own."""
+            counts = {it: node.first_local_offset(it) for it in topics}
+            with ExitStack() as stack:
+                commands = {it: ["nice", "-n", 19, *node.reader(it, count)] for it, count in counts.items()}
+                for reader in [stack.enter_context(Process(setup.scratch, *it)) for it in commands.items()]:
+                    expect(f"the exit code of {reader.name}", reader.wait(300), 0)
+                    node.expect_read(reader.output.read_text(), counts[reader.name])
+
+        node.create_topic_with("live", 1, {})
+        for topic in topics:
+            node.fill(topic, records, segment_bytes=records * RECORD_BYTES * 3 // 10)
+        node.read(topics[0], 1)
+        before_ms, _ = beside(lambda: None)
+        uploads_ms, uploads_percent = beside(lambda: node.tier(topics))
+        readers_ms, readers_percent = beside(read_all)
+        after_ms, _ = beside(lambda: None)
+        # One pass follows the other, over the local segments and over the remote ones.
+        node.stop_and_change({"klamm.scrub.interval.ms": 1000})
+        node.process.start()
+        node.until("the node has started", lambda: node.command("get-offsets", "--topic", "live"))
+        scrubbing_ms, _ = beside(lambda: None)
+        node.until("a pass has ended", lambda: "scrubbed log directory" in node.log())
+    alone_ms = (before_ms + after_ms) / 2
+    return {
+        "p99_ms": alone_ms,
+        "uploads_ratio": uploads_ms / alone_ms,
+        "uploads_percent": uploads_percent,
+        "readers_ratio": readers_ms / alone_ms,
+        "readers_percent": readers_percent,
+        "scrubbing_ratio": scrubbing_ms / alone_ms,
+    }
+
+
+def idle(setup: Setup) -> Figures:
+    """Each partition has a local record, and one more has remote segments. The scrubber's requests are listings."""
+    partitions = setup.records // 100
+    with setup.on_s3() as (node, _, proxy):
+        node.fill("copied", 4 * MIB // RECORD_BYTES, segment_bytes=MIB)
+        node.tier(["copied"])
+        proxy.requests.clear()
+        node.create_topic_with("idle", partitions, {"remote.storage.enable": "true"})
+        with node.producer() as send:
+            for partition in range(partitions):
+                send("idle", b"x", partition=partition)
+        time.sleep(setup.seconds)
+        node.check()
+        listings = sum("list-type=" in path for _, path, _ in proxy.requests)
+        return {"requests": len(proxy.requests) - listings, "listings": listings}
+
+
+SCENARIOS: dict[str, Callable[[Setup], Figures]] = {it.__name__: it for it in (directory, s3, restart, live, idle)}
+
+
+def main() -> None:
+    klamm, scratch, server, scenario, records, seconds = sys.argv[1:]
+    if server == "kafka" and scenario in ("live", "idle"):
+        raise Failure(f"{scenario} has no reference")
+    setup = Setup(klamm, Path(scratch).resolve(), server == "kafka", int(records), int(seconds))
+    print(json.dumps(SCENARIOS[scenario](setup)))
+
+
+if __name__ == "__main__":
+    main()
