@@ -31,6 +31,7 @@ const PAGES: &[&str] = &[
     "docs/performance/streams.md",
     "docs/performance/connect.md",
     "docs/performance/schemas.md",
+    "docs/performance/tiered-storage.md",
     "docs/performance/zookeeper.md",
     "docs/performance/console.md",
     "docs/internals/performance-targets.md",

@@ -24,7 +24,9 @@ fn commands(files: &[TrackedFile]) -> Vec<String> {
         .iter()
         .filter_map(|file| file.path.strip_prefix("fuzz/fuzz_targets/")?.strip_suffix(".rs"));
     let mut commands = Vec::from(["chaos", "mutants", "replay"].map(str::to_owned));
-    commands.extend(["cut", "disks", "network", "secure", "tier"].map(|mode| format!("chaos --{mode}")));
+    commands.extend(
+        ["cut", "disks", "network", "secure", "tier"].map(|mode| format!("chaos --{mode}")),
+    );
     let stages = ["library-API", "macOS-target", "portable-side"];
     commands.extend(stages.map(|stage| format!("ci --only {stage}")));
     commands.extend(compat::names().map(|name| format!("compat {name}")));

@@ -164,8 +164,8 @@ impl PluginKeys {
             return Err(invalid("must begin with s3://, gs://, az:// or file://"));
         };
         if scheme == "file" {
-            if !rest.starts_with('/') {
-                return Err(invalid("must name an absolute directory, as in file:///var/tier"));
+            if !rest.starts_with('/') || rest.contains('?') {
+                return Err(invalid("must be only an absolute directory, as in file:///var/tier"));
             }
             self.set_directory(rest);
             return Ok(scheme);
@@ -185,7 +185,12 @@ impl PluginKeys {
             let (key, value) = match (scheme, parameter.split_once('=')) {
                 (_, Some(("endpoint", value))) => (endpoint_key, value),
                 ("s3", Some(("region", value))) => ("s3.region", value),
-                ("s3", Some(("sse", value))) => ("s3.sse", value),
+                ("s3", Some(("sse", value @ ("AES256" | "aws:kms" | "aws:kms:dsse")))) => {
+                    ("s3.sse", value)
+                }
+                ("s3", Some(("sse", _))) => {
+                    return Err(invalid("must have sse=AES256, sse=aws:kms or sse=aws:kms:dsse"));
+                }
                 ("s3", Some(("kms-key", value))) => ("s3.sse.kms.key.id", value),
                 ("az", Some(("account", value))) => ("azure.account.name", value),
                 _ => {

@@ -224,8 +224,7 @@ impl Loader<'_> {
             true => floor_index(&loaded.segments, loaded.recovery_point).unwrap_or(0),
             false => loaded.segments.len(),
         };
-        let unflushed = loaded.segments[unflushed_from..].iter();
-        let unflushed_bytes = unflushed.map(|segment| segment.size()).sum();
+        let unflushed_bytes = loaded.segments[unflushed_from..].iter().map(|it| it.size()).sum();
         let state = State {
             directory: self.directory.clone(),
             config: self.config.clone(),

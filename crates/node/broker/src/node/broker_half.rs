@@ -19,7 +19,7 @@ pub(super) struct BrokerHalf {
     pub(super) reporter: LogReporter,
     pub(super) upkeep: BackgroundTasks,
     pub(super) scrubbing: BackgroundTasks,
-    pub(super) tiering: Option<BackgroundTasks>,
+    pub(super) tiering: BackgroundTasks,
     pub(super) broker: Arc<Broker>,
 }
 
@@ -29,7 +29,7 @@ pub(super) struct Drained {
     mover: BackgroundTasks,
     upkeep: BackgroundTasks,
     scrubbing: BackgroundTasks,
-    tiering: Option<BackgroundTasks>,
+    tiering: BackgroundTasks,
     partitions: Arc<Partitions>,
 }
 
@@ -53,9 +53,7 @@ impl Drained {
     /// Closes the logs, to which nothing is appended any more.
     pub(super) async fn close(self) {
         self.scrubbing.end().await;
-        if let Some(tiering) = self.tiering {
-            tiering.end().await;
-        }
+        self.tiering.end().await;
         self.replication.end().await;
         self.mover.end().await;
         self.upkeep.end().await;

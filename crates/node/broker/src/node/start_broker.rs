@@ -33,7 +33,7 @@ use crate::producers::producer_ids::ProducerIds;
 use crate::producers::transaction_markers::MarkerWrites;
 use crate::producers::verification::TransactionMembership;
 use crate::quotas::ReplicationQuotas;
-use crate::remote_log::{RemoteLog, RemoteLogParts};
+use crate::remote_log::{RemoteLog, RemoteLogParts, report_missing_store};
 use crate::replication::{Replication, ReplicationParts};
 use crate::shares::Shares;
 use crate::telemetry::BrokerState;
@@ -359,12 +359,18 @@ impl Starting {
         &self,
         partitions: &Arc<Partitions>,
         controller: &ControllerChannel,
-    ) -> Option<BackgroundTasks> {
+    ) -> BackgroundTasks {
+        let (Some(store), Some(store_config)) =
+            (self.environment.objects.clone(), self.config.remote_store.clone())
+        else {
+            let (environment, metadata) = (self.environment.clone(), Arc::clone(&self.metadata));
+            return report_missing_store(environment, metadata, self.config.node.id);
+        };
         let creation =
             AutoTopicCreation::new((&*self.config).into(), controller.clone(), &self.metadata);
         let (remote_log, tasks) = RemoteLog::start(RemoteLogParts {
-            store: self.environment.objects.clone()?,
-            store_config: self.config.remote_store.clone()?,
+            store,
+            store_config,
             environment: self.environment.clone(),
             config: Arc::clone(&self.effective),
             metadata: Arc::clone(&self.metadata),
@@ -376,7 +382,7 @@ impl Starting {
         if self.config.metrics.listener.is_some() {
             self.telemetry.add_source(remote_log);
         }
-        Some(tasks)
+        tasks
     }
 
     fn peers(&self, purpose: &str) -> BrokerPeers {

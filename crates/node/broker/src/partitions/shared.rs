@@ -90,8 +90,8 @@ pub(super) struct PartitionsShared {
     pub(super) stalls: watch::Sender<Duration>,
     /// The last leadership that was given up because of a hanging disk.
     pub(super) abdicated: Mutex<Option<(TopicIdPartition, LeaderEpoch)>>,
-    /// Unset without tiered storage; none once that has been reported.
-    pub(super) tier: OnceLock<Option<Weak<dyn RemoteTier>>>,
+    /// Unset without tiered storage.
+    pub(super) tier: OnceLock<Weak<dyn RemoteTier>>,
 }
 
 impl PartitionsShared {

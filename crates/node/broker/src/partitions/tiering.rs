@@ -12,7 +12,7 @@ use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use protocol::sync::lock;
 use storage::log::{ReadRequest, TierState, TimestampOffset};
 use storage::transaction_index::AbortedTransaction;
-use tracing::{info, warn};
+use tracing::info;
 
 use super::{LocalPartition, Partitions, RecordsListener};
 
@@ -120,23 +120,18 @@ where
 impl Partitions {
     /// Called once, before the first partition exists.
     pub(crate) fn attach_tier(&self, tier: Weak<dyn RemoteTier>) {
-        self.shared.tier.get_or_init(|| Some(tier));
+        self.shared.tier.get_or_init(|| tier);
     }
 
     pub(crate) fn wake_tier(&self) {
-        let tier = self.shared.tier.get().and_then(|tier| tier.as_ref()?.upgrade());
+        let tier = self.shared.tier.get().and_then(Weak::upgrade);
         tier.inspect(|tier| tier.wake());
     }
 }
 
 impl LocalPartition {
     pub(super) fn tier(&self) -> Result<Arc<dyn RemoteTier>, ErrorCode> {
-        let tier = self.shared.tier.get_or_init(|| {
-            let name = self.topic_partition();
-            warn!("{name} has records in remote storage, but this broker has no tiered storage");
-            None
-        });
-        tier.as_ref().and_then(Weak::upgrade).ok_or(ErrorCode::KAFKA_STORAGE_ERROR)
+        self.shared.tier.get().and_then(Weak::upgrade).ok_or(ErrorCode::KAFKA_STORAGE_ERROR)
     }
 
     pub(super) fn is_tiered(&self) -> bool {

@@ -27,6 +27,7 @@ struct State<K, V> {
 struct Entry<V> {
     result: Result<Arc<V>, TierError>,
     weight: u64,
+    loaded_ms: u64,
     /// The time of the download, or of the last read of a value.
     used_ms: u64,
     is_read: bool,
@@ -114,15 +115,22 @@ impl<K: Ord + Copy, V> Cache<K, V> {
             }
         }
         let result = result.map(|(value, _)| Arc::new(value));
-        state.entries.insert(key, Entry { result, weight, used_ms: now_ms, is_read: false });
+        let entry = Entry { result, weight, loaded_ms: now_ms, used_ms: now_ms, is_read: false };
+        state.entries.insert(key, entry);
         state.weight += weight;
         state.loading.remove(&key).inspect(|download| download.end());
     }
 
-    /// Evicts the values that were last used before this time.
+    pub(super) fn evict(&self, key: K) {
+        let state = &mut *lock(&self.0);
+        state.weight -= state.entries.remove(&key).map_or(0, |entry| entry.weight);
+    }
+
+    /// Evicts the values that were downloaded before this time, even those in use: the retries of a
+    /// consumer must not keep a damaged file.
     pub(super) fn evict_before(&self, time_ms: u64) {
         let state = &mut *lock(&self.0);
-        state.entries.retain(|_, entry| entry.used_ms >= time_ms);
+        state.entries.retain(|_, entry| entry.loaded_ms >= time_ms);
         state.weight = state.entries.values().map(|entry| entry.weight).sum();
     }
 

@@ -5,6 +5,7 @@
 //! - The cache never fills a disk. It takes at most a tenth of it, and keeps its pieces in a small
 //!   amount of memory while less than a tenth is free.
 //! - The file of a piece exists for as long as a response refers to it.
+//! - File names are random, so brokers that share the directory never write to the same file.
 
 use std::ops::Range;
 use std::path::PathBuf;
@@ -28,6 +29,7 @@ use tier::pieces::{self, BatchMap, Piece};
 use tier::{Chunks, Damage, Malformed, PartitionName, RemoteSegment};
 use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
+use tracing::warn;
 
 use super::cache::{Cache, Lookup};
 use super::gauges::Operation;
@@ -50,7 +52,6 @@ pub(super) struct Downloads {
     throttle: Mutex<Throttle>,
     /// Set once the files of an earlier run are removed.
     directory: OnceCell<PathBuf>,
-    file_count: AtomicU64,
     /// The weight of all pieces, as the last download has found it.
     weight_max: AtomicU64,
 }
@@ -75,6 +76,8 @@ pub(super) struct CachedPiece {
     pub(super) is_read_ahead: bool,
     /// Whether the read-ahead from it has been started.
     pub(super) is_visited: AtomicBool,
+    /// Whether a read of its file has failed.
+    is_broken: AtomicBool,
     content: Content,
 }
 
@@ -118,7 +121,11 @@ impl RemoteLog {
         number: usize,
     ) -> Cached<CachedPiece> {
         let loading_max = self.settings().pending_count_max;
-        match self.downloads.pieces.get((source.segment.id, number), self.now_ms(), loading_max) {
+        let (pieces, key) = (&self.downloads.pieces, (source.segment.id, number));
+        if pieces.peek(key).is_some_and(|it| it.is_broken.load(Ordering::Relaxed)) {
+            pieces.evict(key);
+        }
+        match pieces.get(key, self.now_ms(), loading_max) {
             Lookup::Done(result) => Ok(result),
             Lookup::Pending(download) => Err(download),
             Lookup::Claimed(download) => {
@@ -201,7 +208,8 @@ impl RemoteLog {
             let _permit = self.downloads.readers.enter(self.settings().download_count_max).await;
             let (batches, bytes) = self.download_piece(&source, &index, number).await?;
             let (content, weight) = self.keep(bytes).await;
-            Ok((CachedPiece { batches, is_read_ahead, is_visited: false.into(), content }, weight))
+            let (is_visited, is_broken) = Default::default();
+            Ok((CachedPiece { batches, is_read_ahead, is_visited, is_broken, content }, weight))
         };
         let loaded = loaded.await;
         self.note_download(&source, Some(number), loaded.as_ref().map(|(it, _)| it.batches.size));
@@ -285,19 +293,21 @@ impl RemoteLog {
     }
 
     async fn write_file(&self, bytes: &[u8]) -> Option<Content> {
-        let (disk, Downloads { directory, file_count, weight_max, .. }) =
+        let (disk, Downloads { directory, weight_max, .. }) =
             (&self.parts.environment.disk, &self.downloads);
         let directory = directory.get_or_try_init(|| self.prepare_directory()).await.ok()?;
+        // A cleaner of temporary files may have removed it.
+        disk.create_directories(directory).await.ok()?;
         let space = disk.space(directory).await.ok()?;
         let tenth = space.total_bytes / 10;
         weight_max.store(self.parts.store_config.cache_bytes.min(tenth), Ordering::Relaxed);
         if space.usable_bytes < tenth {
             return None;
         }
-        let number = file_count.fetch_add(1, Ordering::Relaxed);
+        let id = self.parts.environment.random.uuid();
         let name = FileName(
             Arc::clone(disk),
-            directory.join(format!("{FILE_PREFIX}{}-{number}{FILE_SUFFIX}", self.local)),
+            directory.join(format!("{FILE_PREFIX}{}-{id}{FILE_SUFFIX}", self.local)),
         );
         let file = disk.open(&name.1, OpenMode::WriteOrCreatePrivate).await.ok()?;
         file.write_at(&[bytes], 0).await.ok()?;
@@ -326,8 +336,10 @@ impl RemoteLog {
 
     /// Frees the space of an earlier run's pieces, also if nothing is downloaded in this one.
     pub(super) async fn clear_cache(&self) {
-        // A download tries again, and falls back to memory.
-        let _ = self.downloads.directory.get_or_try_init(|| self.prepare_directory()).await;
+        // Each download tries again.
+        if self.downloads.directory.get_or_try_init(|| self.prepare_directory()).await.is_err() {
+            warn!("the cache directory of tiered storage is not writable; caching in memory");
+        }
     }
 }
 
@@ -352,7 +364,13 @@ impl FileSource for CachedPiece {
         position: u64,
     ) -> BoxFuture<'a, io::Result<usize>> {
         match &self.content {
-            Content::File { source, .. } => source.read_at(buffer, position),
+            Content::File { source, .. } => Box::pin(async move {
+                let expects_bytes = !buffer.is_empty() && position < self.batches.size as u64;
+                let read = source.read_at(buffer, position).await;
+                let is_read = read.as_ref().is_ok_and(|size| *size > 0 || !expects_bytes);
+                self.is_broken.fetch_or(!is_read, Ordering::Relaxed);
+                read
+            }),
             Content::Memory(bytes) => {
                 let read =
                     io::Read::read(&mut bytes.get(position as usize..).unwrap_or_default(), buffer);
@@ -363,7 +381,15 @@ impl FileSource for CachedPiece {
 
     fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<fs::File>>>> {
         match &self.content {
-            Content::File { source, .. } => source.system_file(),
+            Content::File { source, .. } => Box::pin(async move {
+                let file = source.system_file().await;
+                let size = self.batches.size as u64;
+                let is_whole =
+                    |file: &Arc<fs::File>| file.metadata().is_ok_and(|it| it.len() == size);
+                let is_intact = file.as_ref().is_ok_and(|file| file.iter().all(is_whole));
+                self.is_broken.fetch_or(!is_intact, Ordering::Relaxed);
+                file
+            }),
             Content::Memory(_) => Box::pin(async { Ok(None) }),
         }
     }

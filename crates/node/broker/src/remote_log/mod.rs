@@ -6,7 +6,7 @@
 //! | `upkeep` | runs `copying`, `expiration` and `scrubbing` for each partition |
 //! | `orphans` | deletes the segments of deleted topics |
 //! | `reading`, `following` | serve consumers and new followers from `downloads` and `cache` |
-//! | `status`, `gauges` | findings and metrics |
+//! | `status`, `missing_store`, `gauges` | findings and metrics |
 //!
 //! Invariants:
 //! - A local segment is deleted only after this broker has read that its copy is finished.
@@ -21,6 +21,7 @@ mod expiration;
 mod following;
 mod gauges;
 mod metadata_topic;
+mod missing_store;
 mod orphans;
 mod reading;
 mod replay;
@@ -58,6 +59,7 @@ use crate::partitions::{
 use crate::signal::Signal;
 use downloads::Downloads;
 use metadata_topic::MetadataTopic;
+pub(crate) use missing_store::report_missing_store;
 use upkeep::{Pool, TieredPartition};
 
 /// Bounds a request whatever the store does, also on a hanging file system.

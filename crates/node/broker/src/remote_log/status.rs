@@ -195,12 +195,6 @@ impl RemoteLog {
             next_step,
             partitions: vec![label(partition)],
         };
-        let accept = |end: Offset| {
-            format!(
-                "Otherwise `klamm delete-records` up to offset {end} lets consumers pass, but \
-                 deletes all earlier records."
-            )
-        };
         let gap = tiered.status().gap.filter(|offset| *offset >= log.log_start_offset());
         let found = self.with_segments(partition, |segments, lineage| {
             let gap =
@@ -227,7 +221,7 @@ impl RemoteLog {
                 message,
                 format!(
                     "Check whether {REMOTE_LOG_METADATA} has lost records. {}",
-                    accept(gap.end)
+                    last_resort(gap.end)
                 ),
             )
         });
@@ -237,7 +231,7 @@ impl RemoteLog {
             let next_step = match is_lost {
                 true => format!(
                     "Restore its objects, for example from the bucket's versions. {}",
-                    accept(segment.offsets.end)
+                    last_resort(segment.offsets.end)
                 ),
                 false => "Wait: the broker uploads its local copy again.".to_owned(),
             };
@@ -304,4 +298,12 @@ impl RemoteLog {
 
 fn label(partition: &LocalPartition) -> (String, i32) {
     (partition.topic_partition().topic.to_string(), partition.id().partition)
+}
+
+/// The next step if the records below `end` cannot be restored.
+fn last_resort(end: Offset) -> String {
+    format!(
+        "Otherwise `klamm delete-records` up to offset {end} lets consumers pass, but deletes all \
+         earlier records."
+    )
 }

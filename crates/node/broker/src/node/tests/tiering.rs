@@ -17,6 +17,7 @@ use protocol::ids::Offset;
 use protocol::records::{StoredBatches, TransactionResult};
 use protocol::wire::Records;
 use replica::Acks;
+use storage::disk::OpenMode;
 
 const KEYS: &str = "klamm.remote.storage.url=s3://bucket/p\noffsets.topic.replication.factor=1\n\
                     rlmm.config.remote.log.metadata.topic.num.partitions=2\n\
@@ -95,7 +96,8 @@ impl Cluster {
         let topics = vec![FetchTopic { topic: "t".into(), partitions, ..Default::default() }];
         let request =
             FetchRequest { topics, isolation_level: 1, min_bytes: 1, ..FetchRequest::default() };
-        let response = client.send(12, &request, 10 * SECOND).await.unwrap();
+        let response = client.send(12, &request, 10 * SECOND).await;
+        let response = response.or(Err(ErrorCode::NETWORK_EXCEPTION))?;
         let response: FetchResponse<'_> = response.decode().unwrap();
         let data = &response.responses[0].partitions[0];
         let records = if let Some(Records::Inline(records)) = data.records { records } else { &[] };
@@ -289,7 +291,8 @@ async fn uncopied_segments_expire_only_once_a_crash_would_find_the_new_start() {
 
 #[tokio::test(start_paused = true)]
 async fn a_missing_or_altered_object_is_an_error_until_it_is_restored() {
-    let changes: [(&str, fn(&mut Vec<u8>)); 5] = [
+    type Change = fn(&mut Vec<u8>);
+    let changes: [(&str, Change); 5] = [
         (".log", |it| it[1500] ^= 1),
         (".log", |it| it[7] ^= 1),
         (".log", |it| it.truncate(2000)),
@@ -431,6 +434,7 @@ async fn a_log_that_has_lost_its_epochs_or_its_store_keeps_its_remote_records() 
     cluster.until_local_start(15).await;
     cluster.restart(1, "remote.log.storage.system.enable=false", async |_| ()).await;
     assert_eq!(cluster.fetch(0).await, Err(ErrorCode::KAFKA_STORAGE_ERROR));
+    cluster.until_finding("no tiered storage").await;
     let remove = async |cluster: &mut Cluster| {
         for file in ["/data/t-0/leader-epoch-checkpoint", "/data/klamm-remote-log-snapshot"] {
             cluster.machines.disk(1).remove_file(Path::new(file)).await.unwrap();
@@ -439,5 +443,27 @@ async fn a_log_that_has_lost_its_epochs_or_its_store_keeps_its_remote_records() 
     cluster.restart(1, "", remove).await;
     cluster.assert_readable(0..18).await;
     assert_eq!(cluster.led().log().leader_epochs().iter().count(), 4);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn cached_files_have_unique_names_and_are_replaced_when_they_are_truncated() {
+    let directory = Path::new("/data/remote-log-index-cache");
+    let mut cluster = Cluster::tiered(1, 1, "", "0").await;
+    cluster.fill(3).await;
+    cluster.until_local_start(3).await;
+    let read = async |cluster: &Cluster| {
+        cluster.assert_readable(0..3).await;
+        directory.join(&cluster.machines.disk(1).list(directory).await.unwrap()[0].name)
+    };
+    let first = read(&cluster).await;
+    cluster.restart(1, "", async |_| ()).await;
+    let second = read(&cluster).await;
+    assert_ne!(first, second);
+
+    let file = cluster.machines.disk(1).open(&second, OpenMode::WriteOrCreatePrivate).await;
+    file.unwrap().set_size(0).await.unwrap();
+    assert_eq!(cluster.fetch(0).await, Err(ErrorCode::NETWORK_EXCEPTION));
+    cluster.assert_readable(0..3).await;
     cluster.stop().await;
 }
