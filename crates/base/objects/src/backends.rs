@@ -97,9 +97,10 @@ fn s3(
             environment.extend(options.get(key).map(|value| (variable, value.to_owned())));
         }
     }
+    let provider = options.get("aws.credentials.provider.class").unwrap_or("Default");
     let credentials = CredentialsConfig {
         access_key: None,
-        sources: Source::ALL,
+        sources: Source::of_provider(provider).ok_or("the credentials provider is unknown")?,
         role: None,
         region: region.to_owned(),
     };

@@ -17,6 +17,15 @@ const CLASS: &str = "remote.log.storage.manager.class.name";
 const METADATA_CLASS: &str = "remote.log.metadata.manager.class.name";
 const AIVEN: &str = "io.aiven.kafka.tieredstorage.RemoteStorageManager";
 const LOCAL: &str = "org.apache.kafka.server.log.remote.storage.LocalTieredStorage";
+/// The SDK's providers of credentials that are implemented.
+const PROVIDERS: [&str; 6] = [
+    "Default",
+    "EnvironmentVariable",
+    "WebIdentityTokenFile",
+    "Profile",
+    "Container",
+    "InstanceProfile",
+];
 const CHUNK_BYTES_DEFAULT: u64 = 4 << 20;
 const CACHE_BYTES_DEFAULT: u64 = 1 << 30;
 
@@ -115,6 +124,9 @@ impl PluginKeys {
         };
         let has = |key| self.values.get(key).is_some();
         let provider = self.values.get("storage.aws.credentials.provider.class");
+        let is_provider =
+            |class: &str, name| class.ends_with(&format!(".{name}CredentialsProvider"));
+        let folders = self.values.get("key.prefix").and_then(|it| Some(it.rsplit_once('/')?.0));
         let refusals = [
             (
                 has("encryption.enabled") && !is("encryption.enabled", "false"),
@@ -126,9 +138,19 @@ impl PluginKeys {
             (has("storage.proxy.host"), "storage.proxy.host", "a SOCKS proxy"),
             (has("storage.aws.credentials.file"), "storage.aws.credentials.file", "that file"),
             (
-                provider.is_some_and(|it| !it.ends_with(".DefaultCredentialsProvider")),
+                provider.is_some_and(|class| !PROVIDERS.iter().any(|it| is_provider(class, it))),
                 "storage.aws.credentials.provider.class",
-                "a provider other than the default",
+                "this provider",
+            ),
+            (
+                is("storage.aws.certificate.check.enabled", "false"),
+                "storage.aws.certificate.check.enabled",
+                "trusting any certificate instead of those in $AWS_CA_BUNDLE",
+            ),
+            (
+                folders.is_some_and(|it| it.split('/').any(|it| ["", ".", ".."].contains(&it))),
+                "key.prefix",
+                "a leading slash, or an empty or relative folder,",
             ),
         ];
         match refusals.into_iter().find(|(is_asked, ..)| *is_asked) {

@@ -45,6 +45,20 @@ struct Lookup<'a> {
 impl Source {
     pub const ALL: &[Self] =
         &[Self::Environment, Self::WebIdentity, Self::Profile, Self::Container, Self::Instance];
+
+    /// The sources of a provider class of Amazon's SDK for Java.
+    pub fn of_provider(class: &str) -> Option<&'static [Self]> {
+        Some(match class.rsplit('.').next()?.trim_end_matches("CredentialsProvider") {
+            "Default" | "DefaultAWSCredentialsProviderChain" => Self::ALL,
+            "EnvironmentVariable" => &[Self::Environment],
+            "WebIdentityToken" | "WebIdentityTokenFile" => &[Self::WebIdentity],
+            "Profile" => &[Self::Profile],
+            "Container" => &[Self::Container],
+            "InstanceProfile" => &[Self::Instance],
+            "EC2ContainerCredentialsProviderWrapper" => &[Self::Container, Self::Instance],
+            _ => return None,
+        })
+    }
 }
 
 impl CredentialsConfig {

@@ -140,16 +140,11 @@ fn credentials(parsed: &ParsedConfig, region: &str) -> Result<CredentialsConfig,
         external_id: secret(parsed, "s3.credentials.provider.sts.role.external.id"),
     });
     let name = class(parsed, PROVIDER).unwrap_or("Default");
-    let sources: &[Source] = match name.trim_end_matches("CredentialsProvider") {
+    let sources = match name.trim_end_matches("CredentialsProvider") {
         "AwsAssumeRole" if role.is_none() => return Err(missing(ROLE_ARN, name)),
-        "Default" | "DefaultAWSCredentialsProviderChain" | "AwsAssumeRole" => Source::ALL,
-        "EnvironmentVariable" => &[Source::Environment],
-        "WebIdentityToken" | "WebIdentityTokenFile" => &[Source::WebIdentity],
-        "Profile" => &[Source::Profile],
-        "Container" => &[Source::Container],
-        "InstanceProfile" => &[Source::Instance],
-        "EC2ContainerCredentialsProviderWrapper" => &[Source::Container, Source::Instance],
-        _ => return Err(invalid(parsed, PROVIDER, "this provider needs the Java plugin")),
+        "AwsAssumeRole" => Source::ALL,
+        _ => Source::of_provider(name)
+            .ok_or_else(|| invalid(parsed, PROVIDER, "this provider needs the Java plugin"))?,
     };
     Ok(CredentialsConfig { access_key, sources, role, region: region.to_owned() })
 }

@@ -17,6 +17,7 @@ use super::files::{self, SEGMENT_KINDS};
 use super::state::{Snapshots, State, floor_index};
 use super::writer::Writer;
 use super::{Flushed, Log, LogError};
+use crate::config::TierConfig;
 use crate::disk;
 use crate::names::{LogFileKind, LogFileName, LogFileStage};
 use crate::segment::Segment;
@@ -314,6 +315,20 @@ impl Writer {
     }
 }
 
+/// The limits of the total retention, or of the local retention of a tiered log.
+#[derive(Clone, Copy)]
+struct Limits {
+    ms: Option<i64>,
+    bytes: Option<u64>,
+    are_local: bool,
+}
+
+impl Limits {
+    const fn local(tier: &TierConfig) -> Self {
+        Self { ms: tier.local_retention_ms, bytes: tier.local_retention_bytes, are_local: true }
+    }
+}
+
 impl Expired {
     /// Whether its batches were looked at if that is necessary.
     fn is_confirmed_by(&self, before: &Self) -> bool {
@@ -327,8 +342,11 @@ impl State {
     /// The first segments, as far as they have expired for any reason.
     fn expired_segments(&self, high_watermark: Offset, now_ms: i64) -> Vec<Expired> {
         let config = &self.config;
-        let limits = (config.retention_ms, config.retention_bytes);
-        let limits = if config.delete { limits } else { (None, None) };
+        let limits = Limits {
+            ms: config.retention_ms.filter(|_| config.delete),
+            bytes: config.retention_bytes.filter(|_| config.delete),
+            are_local: false,
+        };
         let Some(tier) = config.tier.filter(|tier| tier.is_copying) else {
             return self.segments_beyond(limits, high_watermark, now_ms);
         };
@@ -339,7 +357,7 @@ impl State {
                 return expired;
             }
         }
-        let limits = (tier.local_retention_ms, tier.local_retention_bytes);
+        let limits = Limits::local(&tier);
         let tiered = self.segments_beyond(limits, high_watermark.min(self.tiered_end), now_ms);
         tiered.into_iter().map(|it| Expired { by_age: false, is_tiered: true, ..it }).collect()
     }
@@ -367,20 +385,15 @@ impl State {
     /// Whether local retention waits only for the active segment to be copied.
     pub(super) fn is_roll_due_for_tier(&self, high_watermark: Offset, now_ms: i64) -> bool {
         let Some(tier) = self.config.tier.filter(|tier| tier.is_copying) else { return false };
-        let limits = (tier.local_retention_ms, tier.local_retention_bytes);
+        let limits = Limits::local(&tier);
         (self.log_end.segment..self.log_end.offset).contains(&self.tiered_end)
             && self.segments_beyond(limits, high_watermark, now_ms).len() == self.segments.len()
     }
 
     /// The first segments below `high_watermark` that exceed a limit or precede the log start.
-    fn segments_beyond(
-        &self,
-        (limit_ms, limit_bytes): (Option<i64>, Option<u64>),
-        high_watermark: Offset,
-        now_ms: i64,
-    ) -> Vec<Expired> {
+    fn segments_beyond(&self, limits: Limits, high_watermark: Offset, now_ms: i64) -> Vec<Expired> {
         let size_bytes: u64 = self.segments.iter().map(|segment| segment.size()).sum();
-        let mut surplus_bytes = limit_bytes.and_then(|limit| size_bytes.checked_sub(limit));
+        let mut surplus_bytes = limits.bytes.and_then(|limit| size_bytes.checked_sub(limit));
         let mut expired = Vec::new();
         for (index, segment) in self.segments.iter().enumerate() {
             let next = self.segments.get(index + 1);
@@ -392,8 +405,12 @@ impl State {
             let by_start = next.is_some_and(|next| next.base_offset() <= self.log_start_offset);
             let by_size = surplus_bytes.is_some_and(|surplus| surplus >= size);
             let by_age = !by_start && !by_size;
-            let age_ms = now_ms.saturating_sub(segment.progress().newest_ms());
-            if by_age && limit_ms.is_none_or(|limit_ms| age_ms <= limit_ms) {
+            let progress = segment.progress();
+            // A timestamp in the future must not keep a copied segment on the disk (KAFKA-20609).
+            let is_early = limits.are_local && progress.newest_ms() > now_ms;
+            let newest_ms = if is_early { progress.appended_ms } else { progress.newest_ms() };
+            let age_ms = now_ms.saturating_sub(newest_ms);
+            if by_age && limits.ms.is_none_or(|limit_ms| age_ms <= limit_ms) {
                 break;
             }
             surplus_bytes = surplus_bytes.map(|surplus| surplus.saturating_sub(size));

@@ -17,14 +17,14 @@ use futures_util::future::try_join_all;
 use net::BoxFuture;
 use net::file_slice::{FileSlice, FileSource};
 use protocol::Uuid;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 use quorum::slice_of;
 use storage::checkpoint::WholeFile;
 use storage::directories::REMOTE_CACHE_NAME;
 use storage::disk::{Disk, OpenMode};
 use storage::leader_epochs::LeaderEpochs;
 use storage::producer_state::ProducerSnapshot;
-use storage::transaction_index::TransactionIndex;
+use storage::transaction_index::{AbortedTransaction, TransactionIndex};
 use tier::pieces::{self, BatchMap, Piece};
 use tier::{Chunks, Damage, Malformed, PartitionName, RemoteSegment};
 use tokio::runtime::Handle;
@@ -64,9 +64,16 @@ pub(super) struct SegmentIndex {
     pub(super) piece_ends: Vec<OnceLock<Offset>>,
     pub(super) chunks: Chunks,
     pub(super) aborted: TransactionIndex,
-    /// At the end of the segment.
+    /// The start of the first transaction that is open at the end of the segment.
+    pub(super) first_open_offset: Option<Offset>,
+}
+
+/// The indexes of a segment, with the state at its end, which is too large to be cached.
+pub(super) struct DownloadedIndex {
+    pub(super) index: SegmentIndex,
     pub(super) producers: ProducerSnapshot,
     pub(super) epochs: LeaderEpochs,
+    size: usize,
 }
 
 #[derive(Debug)]
@@ -76,6 +83,8 @@ pub(super) struct CachedPiece {
     pub(super) is_read_ahead: bool,
     /// Whether the read-ahead from it has been started.
     pub(super) is_visited: AtomicBool,
+    /// The searches for its aborted transactions that wait for an index.
+    pub(super) searches: Mutex<Vec<AbortSearch>>,
     /// Whether a read of its file has failed.
     is_broken: AtomicBool,
     content: Content,
@@ -85,6 +94,17 @@ pub(super) struct CachedPiece {
 enum Content {
     File { source: Arc<dyn FileSource>, _name: FileName },
     Memory(Vec<u8>),
+}
+
+/// The progress of a search for the aborted transactions among `offsets`.
+#[derive(Debug)]
+pub(super) struct AbortSearch {
+    pub(super) offsets: Range<Offset>,
+    /// Another leader's log may have other segments.
+    pub(super) epoch: LeaderEpoch,
+    /// The markers below this offset were looked at.
+    pub(super) next: Offset,
+    pub(super) found: Vec<AbortedTransaction>,
 }
 
 /// Removes its file when it is dropped.
@@ -182,16 +202,20 @@ impl RemoteLog {
         numbers.len()
     }
 
+    /// Downloads indexes as one of the readers, without the cache.
+    pub(super) async fn fetch_index(&self, source: &Source) -> Result<DownloadedIndex, TierError> {
+        let _permit = self.downloads.readers.enter(self.settings().download_count_max).await;
+        let loaded = self.download_index(source).await;
+        self.note_download(source, None, loaded.as_ref().map(|it| it.size));
+        loaded
+    }
+
     async fn load_index(self: Arc<Self>, source: Source) {
-        let loaded = async {
-            let _permit = self.downloads.readers.enter(self.settings().download_count_max).await;
-            self.download_index(&source).await
-        };
-        let loaded = loaded.await;
-        self.note_download(&source, None, loaded.as_ref().map(|(_, size)| *size));
+        let loaded = self.fetch_index(&source).await;
         let weight_max = self.settings().index_cache_bytes.min(INDEX_BYTES_MAX);
-        let loaded = loaded.map(|(index, _)| {
-            let weight = index.weight();
+        let loaded = loaded.map(|DownloadedIndex { index, .. }| {
+            // A read needs several indexes at a time.
+            let weight = index.weight().min(weight_max / 4);
             (index, weight)
         });
         self.downloads.indexes.put(source.segment.id, loaded, self.now_ms(), weight_max);
@@ -208,8 +232,10 @@ impl RemoteLog {
             let _permit = self.downloads.readers.enter(self.settings().download_count_max).await;
             let (batches, bytes) = self.download_piece(&source, &index, number).await?;
             let (content, weight) = self.keep(bytes).await;
-            let (is_visited, is_broken) = Default::default();
-            Ok((CachedPiece { batches, is_read_ahead, is_visited, is_broken, content }, weight))
+            let (is_visited, searches, is_broken) = Default::default();
+            let piece =
+                CachedPiece { batches, is_read_ahead, is_visited, searches, is_broken, content };
+            Ok((piece, weight))
         };
         let loaded = loaded.await;
         self.note_download(&source, Some(number), loaded.as_ref().map(|(it, _)| it.batches.size));
@@ -218,11 +244,10 @@ impl RemoteLog {
         self.downloads.pieces.put((source.segment.id, number), loaded, self.now_ms(), weight_max);
     }
 
-    /// Also returns the number of bytes downloaded.
     pub(super) async fn download_index(
         &self,
         source: &Source,
-    ) -> Result<(SegmentIndex, usize), TierError> {
+    ) -> Result<DownloadedIndex, TierError> {
         let Source { name, segment } = source;
         let mut requests = Vec::new();
         for key in self.layout().index_keys(name, segment) {
@@ -233,16 +258,17 @@ impl RemoteLog {
         let (indexes, chunks) = self.layout().decode_indexes(segment, objects)?;
         let [offsets, times, producers, epochs, aborted] = &indexes;
         let pieces = pieces::split(segment, offsets, times, chunks.piece_bytes())?;
+        let producers = ProducerSnapshot::decode(producers).map_err(Malformed::new)?;
+        let epochs = LeaderEpochs::decode(epochs).map_err(Malformed::new)?;
         let index = SegmentIndex {
             piece_ends: vec![OnceLock::new(); pieces.len()],
             pieces,
             chunks,
             aborted: TransactionIndex::decode(segment.offsets.start, aborted)
                 .map_err(Malformed::new)?,
-            producers: ProducerSnapshot::decode(producers).map_err(Malformed::new)?,
-            epochs: LeaderEpochs::decode(epochs).map_err(Malformed::new)?,
+            first_open_offset: producers.first_open_offset(),
         };
-        Ok((index, size))
+        Ok(DownloadedIndex { index, producers, epochs, size })
     }
 
     pub(super) async fn download_piece(
@@ -346,8 +372,7 @@ impl RemoteLog {
 impl SegmentIndex {
     /// An estimate of its memory.
     fn weight(&self) -> u64 {
-        let producer_bytes = 4 * self.producers.to_bytes().len();
-        (size_of_val(&*self.pieces) + self.aborted.size_bytes() + producer_bytes + 1024) as u64
+        (size_of_val(&*self.pieces) + self.aborted.size_bytes() + 1024) as u64
     }
 }
 

@@ -22,12 +22,12 @@ use tier::RemoteSegment;
 use tokio::time::timeout;
 use tracing::info;
 
-use super::downloads::Source;
+use super::downloads::{DownloadedIndex, Source};
 use super::gauges::Operation;
 use super::metadata_topic::RESPONSE_TIMEOUT;
 use super::{RemoteLog, TierError, name_of};
 use crate::broker_peers::BrokerPeers;
-use crate::partitions::{LocalPartition, Unavailable, until_available};
+use crate::partitions::{LocalPartition, until_available};
 
 pub(super) const LATEST: i64 = -1;
 pub(super) const EARLIEST: i64 = -2;
@@ -66,7 +66,7 @@ impl RemoteLog {
             .ok()
     }
 
-    async fn attempt(self: &Arc<Self>, followed: &Followed<'_>) -> Result<TierState, ErrorCode> {
+    async fn attempt(&self, followed: &Followed<'_>) -> Result<TierState, ErrorCode> {
         let (partition, log) = (followed.partition, followed.partition.log());
         if log.config().tier.is_none() {
             return Err(ErrorCode::UNKNOWN_LEADER_EPOCH);
@@ -88,12 +88,11 @@ impl RemoteLog {
         }
         let segment = self.first_in_leaders_log(followed, candidates).await?;
         let source = Source { name: name_of(partition), segment };
-        let index =
-            until_available(|| ready(self.cached_index(&source).map_err(Unavailable::Pending)));
-        let index = index.await?.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
-        let (end, mut epochs) = (source.segment.offsets.end, index.epochs.clone());
+        let DownloadedIndex { producers, mut epochs, .. } =
+            self.fetch_index(&source).await.or(Err(ErrorCode::KAFKA_STORAGE_ERROR))?;
+        let end = source.segment.offsets.end;
         epochs.truncate_from_end(end);
-        Ok(TierState { offsets: log_start..end, epochs, producers: index.producers.clone() })
+        Ok(TierState { offsets: log_start..end, epochs, producers })
     }
 
     async fn first_in_leaders_log(

@@ -11,6 +11,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::{StreamExt, TryStreamExt, stream};
 use metadata::image::MetadataImage;
 use protocol::ErrorCode;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
@@ -86,20 +87,27 @@ impl RemoteLog {
             self.unless_ended(timeout(RESPONSE_TIMEOUT, self.catch_up_with_controller())).await?;
         let caught_up = caught_up.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
         caught_up.map_err(|error| TierError::Failed(format!("describe the quorum: {error}")))?;
-        for (name, segments) in orphans {
-            let mut deleted_count = 0;
-            for segments in segments.chunks(DELETED_COUNT_MAX) {
-                if !self.is_orphaned(&name, &self.parts.metadata.current().image) {
-                    break;
-                }
-                let mut left = segments.to_vec();
-                left.retain(|segment| self.topic.state_of(&name, segment.id).is_some());
-                self.delete(&name, &left).await?;
-                deleted_count += left.len();
+        let deletions = stream::iter(orphans).map(|(name, it)| self.delete_partition(name, it));
+        deletions.buffer_unordered(self.settings().deletion_count_max).try_collect().await
+    }
+
+    async fn delete_partition(
+        &self,
+        name: PartitionName,
+        segments: Vec<Arc<RemoteSegment>>,
+    ) -> Result<(), TierError> {
+        let mut deleted_count = 0;
+        for segments in segments.chunks(DELETED_COUNT_MAX) {
+            if !self.is_orphaned(&name, &self.parts.metadata.current().image) {
+                break;
             }
-            if deleted_count > 0 {
-                info!("deleted {deleted_count} remote segments of the former {name}");
-            }
+            let mut left = segments.to_vec();
+            left.retain(|segment| self.topic.state_of(&name, segment.id).is_some());
+            self.delete(&name, &left).await?;
+            deleted_count += left.len();
+        }
+        if deleted_count > 0 {
+            info!("deleted {deleted_count} remote segments of the former {name}");
         }
         Ok(())
     }

@@ -10,12 +10,13 @@ use std::sync::atomic::Ordering;
 
 use protocol::ids::Offset;
 use protocol::records::StoredBatches;
+use protocol::sync::lock;
 use protocol::{ErrorCode, mutant};
 use storage::log::{ReadRequest, TimestampOffset, find_in_batch};
 use storage::transaction_index::{AbortedTransaction, TransactionSearch};
 use tier::{Link, SegmentState, pieces};
 
-use super::downloads::{Cached, CachedPiece, Source};
+use super::downloads::{AbortSearch, Cached, CachedPiece, Source};
 use super::{RemoteLog, TierError, name_of};
 use crate::partitions::{LocalPartition, RemoteRead, Unavailable, until_available};
 
@@ -76,10 +77,11 @@ impl RemoteLog {
         let size_max =
             request.size_max.max(if request.at_least_one_batch { first.len() } else { 0 });
         let end = end.min(first.start.saturating_add(size_max));
-        let aborted = match is_committed {
-            true => self.aborted(partition, offset..bound.min(piece.batches.offset_after(end)))?,
+        let mut aborted = match is_committed {
+            true => self.aborted(partition, &piece, offset..bound.min(piece.batches.end_offset))?,
             false => Vec::new(),
         };
+        aborted.retain(|it| it.first_offset < piece.batches.offset_after(end));
         Ok(RemoteRead::Records {
             slice: piece.slice(first.start..end),
             first_batch_size: first.len(),
@@ -167,38 +169,57 @@ impl RemoteLog {
     }
 
     /// The aborted transactions with records among `offsets`. Their markers may be in any later
-    /// segment, remote or local.
+    /// segment, remote or local. The cache may not hold all those indexes at once, so the piece
+    /// keeps the progress for the next attempt.
     fn aborted(
         self: &Arc<Self>,
         partition: &LocalPartition,
+        piece: &CachedPiece,
         offsets: Range<Offset>,
     ) -> Result<Vec<AbortedTransaction>, Unavailable> {
-        // In this order, so that a segment which leaves the disk meanwhile is not missed.
+        // Before the remote ones, so that a segment which leaves the disk meanwhile is not missed.
         let mut found = partition.log().aborted_transactions(offsets.start, offsets.end);
-        let local_start = partition.log().local_start_offset();
         mutant!(remote_reads_use_only_local_aborts { return Ok(found) });
-        let mut next = offsets.start;
+        let (epoch, mut searches) = (partition.leader_epoch(), lock(&piece.searches));
+        let begun = searches.iter().position(|it| it.offsets == offsets && it.epoch == epoch);
+        let mut search = match begun {
+            Some(index) => searches.swap_remove(index),
+            None => AbortSearch { next: offsets.start, offsets, epoch, found: Vec::new() },
+        };
+        if let Err(unavailable) = self.continue_search(partition, &mut search) {
+            searches.push(search);
+            return Err(unavailable);
+        }
+        found.append(&mut search.found);
+        found.sort_unstable_by_key(|transaction| transaction.last_offset);
+        found.dedup();
+        Ok(found)
+    }
+
+    fn continue_search(
+        self: &Arc<Self>,
+        partition: &LocalPartition,
+        AbortSearch { offsets, next, found, .. }: &mut AbortSearch,
+    ) -> Result<(), Unavailable> {
+        let local_start = partition.log().local_start_offset();
         // A local index that was rebuilt may lack a transaction that began in remote records.
-        while next < local_start
-            || self.with_segments(partition, |it, lineage| it.find(lineage, next))?.is_some()
+        while *next < local_start
+            || self.with_segments(partition, |it, lineage| it.find(lineage, *next))?.is_some()
         {
-            let place = self.place_of(partition, next)?;
+            let place = self.place_of(partition, *next)?;
             let index = self.available(&place, self.cached_index(&place.source))?;
             let mut own = Vec::new();
-            let search = index.aborted.collect(next, offsets.end, &mut own);
-            next = place.offsets.end;
-            found.extend(own.into_iter().filter(|it| it.last_offset < next));
+            let search = index.aborted.collect(*next, offsets.end, &mut own);
+            *next = place.offsets.end;
+            found.extend(own.into_iter().filter(|it| it.last_offset < *next));
             // The end of a segment from before an unclean election tells nothing about this log.
-            let is_whole = next == place.source.segment.offsets.end;
-            let is_any_open =
-                index.producers.first_open_offset().is_some_and(|it| it < offsets.end);
+            let is_whole = *next == place.source.segment.offsets.end;
+            let is_any_open = index.first_open_offset.is_some_and(|it| it < offsets.end);
             if is_whole && (search == TransactionSearch::Complete || !is_any_open) {
                 break;
             }
         }
-        found.sort_unstable_by_key(|transaction| transaction.last_offset);
-        found.dedup();
-        Ok(found)
+        Ok(())
     }
 
     fn read_ahead_of(self: &Arc<Self>, place: &Place<'_>, number: usize, count: usize) {

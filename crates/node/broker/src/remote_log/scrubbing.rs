@@ -67,7 +67,7 @@ impl RemoteLog {
         piece: Option<usize>,
     ) -> Result<Option<Damage>, TierError> {
         let verified = async {
-            let (index, _) = self.download_index(source).await?;
+            let index = self.download_index(source).await?.index;
             self.download_piece(source, &index, piece.unwrap_or(index.pieces.len() - 1)).await
         };
         match verified.await {

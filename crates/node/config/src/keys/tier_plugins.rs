@@ -24,6 +24,7 @@ const STORAGE_KEYS: &[&str] = &[
     "segment.format",
     "storage.aws.access.key.id",
     "storage.aws.checksum.check.enabled",
+    "storage.aws.credentials.provider.class",
     "storage.aws.secret.access.key",
     "storage.aws.session.token",
     "storage.azure.account.key",

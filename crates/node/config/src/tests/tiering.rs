@@ -35,7 +35,22 @@ fn what_is_not_implemented_is_refused_by_name_and_without_secrets() {
     check_refused(&format!("{AIVEN}rsm.config.chunk.size=0"), "rsm.config.chunk.size");
     check_refused(&format!("{AIVEN}remote.log.storage.manager.class.name=a.B"), "a.B");
     check_refused("remote.log.storage.system.enable=true", URL);
-    for url in ["s3://id:secret@b", "az://c?sig=secret", "ftp://secret", "secret"] {
+    for prefix in ["/a/", "a//", "a/../b"] {
+        check_refused(&format!("{AIVEN}rsm.config.key.prefix={prefix}"), "rsm.config.key.prefix");
+    }
+    let aws = format!("{AIVEN}rsm.config.storage.aws");
+    check_refused(&format!("{aws}.certificate.check.enabled=false"), "AWS_CA_BUNDLE");
+    check_refused(&format!("{aws}.credentials.provider.class=a.B"), "this provider");
+    let provider = format!("{aws}.credentials.provider.class=sdk.ProfileCredentialsProvider");
+    assert_eq!(warnings(&provider), warnings(""));
+    for url in [
+        "s3://id:secret@b",
+        "az://c?sig=secret",
+        "ftp://secret",
+        "secret",
+        "/a?secret",
+        "s3://b?sse=secret",
+    ] {
         let error = load(&format!("{URL}={url}")).unwrap_err().to_string();
         assert!(error.contains(URL) && !error.contains("secret"), "{error}");
     }

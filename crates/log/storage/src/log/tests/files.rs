@@ -4,6 +4,7 @@ use std::num::NonZeroUsize;
 
 use super::damage::write;
 use super::*;
+use crate::config::TierConfig;
 use crate::disk::{OpenMode, RealDisk};
 use crate::log::MisplacedStart;
 
@@ -215,6 +216,20 @@ fn a_damaged_time_index_does_not_make_records_expire() {
     let removed = run(fixture.log.apply_retention(end, NOW_MS + 500)).unwrap();
     assert_eq!(removed, 0);
     assert_eq!(run(fixture.log.apply_retention(end, NOW_MS + 1001)).unwrap(), 2);
+}
+
+#[test]
+fn a_timestamp_in_the_future_does_not_delay_local_retention() {
+    let tier =
+        TierConfig { is_copying: true, local_retention_ms: Some(1000), ..Default::default() };
+    let config = LogConfig { tier: Some(tier), retention_ms: Some(1000), ..small() };
+    let mut fixture = Fixture::new(config);
+    fixture.append(Records::plain(&[NOW_MS + 60_000]).build()).unwrap();
+    run(fixture.log.roll(NOW_MS)).unwrap();
+    fixture.log.set_tiered_end(Offset(1));
+    assert_eq!(run(fixture.log.apply_retention(Offset(1), NOW_MS + 1000)).unwrap(), 0);
+    assert_eq!(run(fixture.log.apply_retention(Offset(1), NOW_MS + 1001)).unwrap(), 1);
+    assert_eq!(fixture.log.log_start_offset(), Offset(0), "the total retention has not expired");
 }
 
 #[test]

@@ -206,6 +206,19 @@ async fn an_abort_is_found_in_a_later_segment_whether_it_is_local_or_remote() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_transaction_may_span_more_indexes_than_the_cache_holds() {
+    let cluster =
+        Cluster::tiered(1, 1, "remote.log.index.file.cache.total.size.bytes=1000", "0").await;
+    append_in_transaction(&cluster.brokers[0], "aborted", 0).await;
+    cluster.fill(30).await;
+    end_transaction(&cluster.brokers[0], TransactionResult::Abort, *b"END1").await;
+    cluster.until_local_start(32).await;
+    assert_eq!(cluster.fetch(0).await.unwrap().1, [0]);
+    cluster.assert_readable(0..32).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn retention_counts_each_byte_once_and_deletes_the_objects() {
     let cluster = Cluster::tiered(1, 1, "", "-2").await;
     cluster.fill(19).await;
