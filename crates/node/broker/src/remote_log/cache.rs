@@ -22,6 +22,7 @@ struct State<K, V> {
     loading: BTreeMap<K, Arc<Download>>,
     entries: BTreeMap<K, Entry<V>>,
     weight: u64,
+    use_count: u64,
 }
 
 struct Entry<V> {
@@ -30,6 +31,8 @@ struct Entry<V> {
     loaded_ms: u64,
     /// The time of the download, or of the last read of a value.
     used_ms: u64,
+    /// Orders the uses within one millisecond.
+    use_number: u64,
     is_read: bool,
 }
 
@@ -43,7 +46,8 @@ pub(super) enum Lookup<V> {
 
 impl<K, V> Default for Cache<K, V> {
     fn default() -> Self {
-        Self(Mutex::new(State { loading: BTreeMap::new(), entries: BTreeMap::new(), weight: 0 }))
+        let (loading, entries) = Default::default();
+        Self(Mutex::new(State { loading, entries, weight: 0, use_count: 0 }))
     }
 }
 
@@ -53,7 +57,8 @@ impl<K: Ord + Copy, V> Cache<K, V> {
         let state = &mut *lock(&self.0);
         if let Some(entry) = state.entries.get_mut(&key) {
             if entry.result.is_ok() {
-                (entry.used_ms, entry.is_read) = (now_ms, true);
+                state.use_count += 1;
+                (entry.used_ms, entry.use_number, entry.is_read) = (now_ms, state.use_count, true);
             }
             if now_ms < entry.used_ms + FAILURE_MS {
                 return Lookup::Done(entry.result.clone());
@@ -105,17 +110,19 @@ impl<K: Ord + Copy, V> Cache<K, V> {
         };
         if is_full(state) {
             let due_ms = |it: &Entry<V>| it.used_ms + if it.is_read { 0 } else { UNREAD_MS };
-            let mut order =
-                Vec::from_iter(state.entries.iter().map(|(key, it)| (due_ms(it), *key)));
+            let ranked = state.entries.iter().map(|(key, it)| (due_ms(it), it.use_number, *key));
+            let mut order = Vec::from_iter(ranked);
             order.sort_unstable_by(|a, b| b.cmp(a));
             while is_full(state)
-                && let Some((_, key)) = order.pop()
+                && let Some((.., key)) = order.pop()
             {
                 state.weight -= state.entries.remove(&key).map_or(0, |it| it.weight);
             }
         }
         let result = result.map(|(value, _)| Arc::new(value));
-        let entry = Entry { result, weight, loaded_ms: now_ms, used_ms: now_ms, is_read: false };
+        state.use_count += 1;
+        let (loaded_ms, used_ms, use_number) = (now_ms, now_ms, state.use_count);
+        let entry = Entry { result, weight, loaded_ms, used_ms, use_number, is_read: false };
         state.entries.insert(key, entry);
         state.weight += weight;
         state.loading.remove(&key).inspect(|download| download.end());

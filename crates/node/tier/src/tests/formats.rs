@@ -64,7 +64,10 @@ fn a_manifest_has_the_plugins_fields_and_no_others() {
     let (objects, _) =
         layout.encode_indexes(&name(), &segment, indexes.clone(), &Chunks::Plain).unwrap();
     let place = |position| json!({"position": position, "size": 1});
-    let partition = json!({"topicId": name().topic_id.to_string(), "topicPartition": {"topic": "t", "partition": 0}});
+    let partition = json!({
+        "topicId": name().topic_id.to_string(),
+        "topicPartition": {"topic": "t", "partition": 0},
+    });
     let mut expected = json!({
         "version": "1",
         "chunkIndex": {

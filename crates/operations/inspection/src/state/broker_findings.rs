@@ -22,7 +22,7 @@ const KEY: &str = "klamm.findings";
 const REGISTRY_KEY: &str = "confluent.schema.registry.url";
 const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 
-/// What a broker reports about itself.
+/// The report of a broker about itself.
 pub(super) struct Description {
     pub(super) findings: Vec<Finding>,
     pub(super) has_schema_registry: bool,

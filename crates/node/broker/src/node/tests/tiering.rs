@@ -96,8 +96,7 @@ impl Cluster {
         let topics = vec![FetchTopic { topic: "t".into(), partitions, ..Default::default() }];
         let request =
             FetchRequest { topics, isolation_level: 1, min_bytes: 1, ..FetchRequest::default() };
-        let response = client.send(12, &request, 10 * SECOND).await;
-        let response = response.or(Err(ErrorCode::NETWORK_EXCEPTION))?;
+        let response = client.send(12, &request, 10 * SECOND).await.unwrap();
         let response: FetchResponse<'_> = response.decode().unwrap();
         let data = &response.responses[0].partitions[0];
         let records = if let Some(Records::Inline(records)) = data.records { records } else { &[] };
@@ -476,7 +475,7 @@ async fn cached_files_have_unique_names_and_are_replaced_when_they_are_truncated
 
     let file = cluster.machines.disk(1).open(&second, OpenMode::WriteOrCreatePrivate).await;
     file.unwrap().set_size(0).await.unwrap();
-    assert_eq!(cluster.fetch(0).await, Err(ErrorCode::NETWORK_EXCEPTION));
+    assert_eq!(cluster.fetch(0).await, Err(ErrorCode::KAFKA_STORAGE_ERROR));
     cluster.assert_readable(0..3).await;
     cluster.stop().await;
 }

@@ -1,5 +1,7 @@
 //! A power loss at each request to the store of an upload, a deletion and a repair.
 
+use futures_util::FutureExt;
+
 use super::*;
 
 /// Keeps the snapshots of the disks small.
@@ -166,6 +168,7 @@ fn has_only_segments(cluster: &Cluster, offsets: std::ops::Range<i64>) -> bool {
 
 fn is_first_segment_intact(cluster: &Cluster) -> bool {
     let (path, key) = (Path::new(FIRST_SEGMENT), cluster.key(0, ".log").unwrap());
-    let files = cluster.machines.disk(1).durable_files(|it| it == path);
-    files.get(path) == cluster.machines.store.state().objects.get(&key)
+    let disk = cluster.machines.disk(1);
+    let bytes = storage::disk::read_whole(disk.as_ref(), path, 1 << 20).now_or_never();
+    bytes.unwrap().unwrap().as_ref() == cluster.machines.store.state().objects.get(&key)
 }
