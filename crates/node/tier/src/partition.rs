@@ -145,7 +145,7 @@ impl RemotePartition {
     }
 
     /// The epochs that the lineage lacks back to `log_start`, from the latest to the earliest.
-    /// Where histories compete, the later leader's is taken.
+    /// The later leader's epochs override a conflicting history.
     pub fn earlier_epochs(
         &self,
         lineage: &Lineage,

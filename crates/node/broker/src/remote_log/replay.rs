@@ -46,7 +46,7 @@ const SNAPSHOT_BYTES_MAX: usize = i32::MAX as usize;
 #[derive(Debug, Default, PartialEq, Eq)]
 struct Leaders(Uuid, Vec<(BrokerId, LeaderEpoch)>);
 
-/// Follows the partitions that one broker leads.
+/// Follows the partitions of a single leader.
 struct Follower<'a> {
     remote_log: &'a RemoteLog,
     peers: &'a BrokerPeers,

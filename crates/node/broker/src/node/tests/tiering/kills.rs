@@ -57,7 +57,7 @@ async fn check_each_step(operation: Operation, request_count_min: usize) {
     panic!("{operation:?} is not complete after {STEP_COUNT_MAX} requests");
 }
 
-/// Lets `step` requests succeed. Returns whether the operation has sent another one.
+/// Lets `step` requests succeed. Returns whether the operation has sent a further request.
 async fn check(operation: Operation, step: usize, fate: Fate) -> bool {
     let cluster = Box::pin(operation.prepare()).await;
     let store = cluster.machines.store.clone();
