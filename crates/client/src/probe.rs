@@ -81,6 +81,12 @@ impl Probe {
         }
     }
 
+    /// Whether this broker responds to a request that needs no controller.
+    pub async fn responds(&self, address: &Address) -> bool {
+        let no_topics = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+        self.send(address, &no_topics).await.is_ok()
+    }
+
     /// Sends a request in the highest version that both sides support.
     ///
     /// # Errors
@@ -118,11 +124,7 @@ impl Probe {
         let mut attempts = JoinSet::new();
         for address in addresses {
             let probe = self.clone();
-            attempts.spawn(async move {
-                let no_topics = MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
-                let responds = probe.send(&address, &no_topics).await.is_ok();
-                responds.then_some(address)
-            });
+            attempts.spawn(async move { probe.responds(&address).await.then_some(address) });
         }
         while let Some(attempt) = attempts.join_next().await {
             if let Ok(Some(address)) = attempt {

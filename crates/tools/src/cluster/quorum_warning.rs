@@ -6,13 +6,15 @@
 //!
 //! Invariant: a process warns at most once, and the check never makes a tool fail.
 
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::probe::Probe;
 use client::{Cluster, Properties};
 use inspection::quorum::QuorumState;
-use tokio::time::sleep;
+use net::transport::Address;
+use tokio::time::{Instant, sleep};
 
 use super::{SILENCE, warn};
 
@@ -54,10 +56,10 @@ async fn check_periodically(servers: String, properties: Properties) {
     }
 }
 
-/// Warns if the quorum is missing. Returns none if no broker responds.
+/// Warns if the quorum is missing. Returns none if no broker responds in time.
 async fn check(probe: &Probe) -> Option<QuorumState> {
     let address = probe.responding_broker().await?;
-    let state = QuorumState::describe(probe, &address).await;
+    let state = describe(probe, &address).await?;
     if state == QuorumState::Missing && !IS_REPORTED.swap(true, Ordering::Relaxed) {
         warn(format_args!(
             "the broker at {address} reaches no active controller; a majority of the controllers \
@@ -66,4 +68,22 @@ async fn check(probe: &Probe) -> Option<QuorumState> {
         ));
     }
     Some(state)
+}
+
+/// A stalled broker or network, or a tool that gets no CPU time, also causes a timeout. So the
+/// timeout counts only if the broker has responded to a later request meanwhile.
+async fn describe(probe: &Probe, address: &Address) -> Option<QuorumState> {
+    let started = Instant::now();
+    let mut described = pin!(QuorumState::describe(probe, address));
+    let overtake = async {
+        sleep(SILENCE / 2).await;
+        probe.responds(address).await
+    };
+    tokio::select! {
+        biased;
+        state = &mut described => {
+            (state != QuorumState::Missing || started.elapsed() < SILENCE).then_some(state)
+        }
+        true = overtake => Some(described.await),
+    }
 }

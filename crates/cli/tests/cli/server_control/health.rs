@@ -1,11 +1,13 @@
 //! Faults as the operator sees them: in `cluster health`, in `server status`, and in the warnings
 //! of other commands.
 
-use std::fs;
-use std::io::{BufRead, BufReader};
-use std::net::TcpListener;
+use std::io::{BufRead, BufReader, Read, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
 use std::process::Stdio;
+use std::sync::{Arc, Mutex};
+use std::{fs, io, thread};
 
+use protocol::api_key::ApiKey;
 use serde_json::{Value, json};
 
 use super::clusters::{free_ports, klamm};
@@ -82,6 +84,44 @@ fn a_cluster_that_loses_its_nodes_says_so_in_every_tool() {
         (checked.code, &objects(&checked.out)[0]["status"]),
         (Some(1), &json!("unreachable"))
     );
+}
+
+/// Forwards requests to a node. A DescribeQuorum stalls all connections until its sender gives up.
+fn stalling_proxy(node: SocketAddr) -> SocketAddr {
+    let listener = TcpListener::bind("127.0.0.1:0").unwrap();
+    let (address, stall) = (listener.local_addr().unwrap(), Arc::new(Mutex::new(())));
+    let forward = move |mut client: TcpStream, stall: &Mutex<()>| -> io::Result<()> {
+        let mut server = TcpStream::connect(node)?;
+        let (mut from, mut to) = (server.try_clone()?, client.try_clone()?);
+        thread::spawn(move || io::copy(&mut from, &mut to));
+        loop {
+            let mut size = [0; 4];
+            client.read_exact(&mut size)?;
+            let mut request = vec![0; u32::from_be_bytes(size) as usize];
+            client.read_exact(&mut request)?;
+            let _stall = stall.lock().unwrap();
+            if request[..2] == (ApiKey::DescribeQuorum as i16).to_be_bytes() {
+                io::copy(&mut client, &mut io::sink())?;
+            }
+            server.write_all(&[&size[..], &request].concat())?;
+        }
+    };
+    thread::spawn(move || {
+        for client in listener.incoming().flatten() {
+            let stall = Arc::clone(&stall);
+            thread::spawn(move || forward(client, &stall));
+        }
+    });
+    address
+}
+
+#[test]
+fn a_stalled_broker_is_not_reported_as_a_missing_quorum() {
+    let directory = TestDirectory::new("health-stall", "unused");
+    let node = Node::start(&directory, &[]);
+    let proxy = stalling_proxy(node.address);
+    let listed = directory.klamm(&format!("topics --bootstrap-server {proxy} --list"));
+    assert_eq!((listed.code, &*listed.errors), (Some(0), ""));
 }
 
 /// The controller hears from the second broker, whose advertised address never responds.
