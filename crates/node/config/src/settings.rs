@@ -297,7 +297,7 @@ impl Settings {
 
     fn warn(&self, warnings: &mut Vec<ConfigWarning>) {
         for (name, text) in self.all() {
-            if providers::is_of_provider(name) || keys::is_plugin_key(name, |key| self.given(key)) {
+            if providers::is_of_provider(name) {
                 continue;
             }
             let key = name.to_owned();
@@ -312,7 +312,8 @@ impl Settings {
                     }
                 }
                 Some(known) => Some(known.support),
-                None => keys::support_elsewhere(name),
+                None => keys::plugin_support(name, |key| self.given(key))
+                    .or_else(|| keys::support_elsewhere(name)),
             };
             match support {
                 None => {

@@ -35,7 +35,7 @@ mod transaction;
 
 pub(super) use schemas::{SCHEMA_REGISTRY_KEYS, SUBJECT_STRATEGIES};
 pub(super) use synonyms::same_meaning;
-pub(super) use tier_plugins::{METADATA_KEYS, is_plugin_key, metadata_prefix, plugin_prefix};
+pub(super) use tier_plugins::{METADATA_KEYS, metadata_prefix, plugin_prefix, plugin_support};
 
 use super::key::DefaultValue::{Is, Null, Required};
 use super::key::Reason::{Internals, Java, Removed, ZooKeeper};

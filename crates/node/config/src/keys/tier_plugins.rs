@@ -1,5 +1,7 @@
-//! The keys of Kafka's plugins for tiered storage that have an effect. Their prefixes are
-//! configurable, so `given` looks up the settings.
+//! The keys of Kafka's plugins for tiered storage. Their prefixes are configurable, so `given`
+//! looks up the settings.
+
+use crate::key::{Reason, Support};
 
 /// Those of the metadata manager.
 pub(crate) const METADATA_KEYS: [&str; 5] = [
@@ -10,7 +12,7 @@ pub(crate) const METADATA_KEYS: [&str; 5] = [
     "consume.wait.ms",
 ];
 
-/// Those of the storage managers.
+/// Those of the storage managers that have an effect.
 const STORAGE_KEYS: &[&str] = &[
     "chunk.size",
     "compression.enabled",
@@ -53,12 +55,23 @@ const STORAGE_KEYS: &[&str] = &[
     "upload.rate.limit.bytes.per.second",
 ];
 
-pub(crate) fn is_plugin_key<'a>(name: &str, given: impl Fn(&str) -> Option<&'a str>) -> bool {
-    let is_among = |keys: &[&str], prefix: &str| {
-        name.strip_prefix(prefix).is_some_and(|key| keys.contains(&key))
-    };
-    is_among(STORAGE_KEYS, plugin_prefix(&given))
-        || is_among(&METADATA_KEYS, &metadata_prefix(&given))
+/// The prefixes of the other keys that tune the caches of Aiven's plugin.
+const CACHES: [&str; 3] = ["fetch.chunk.cache.", "fetch.indexes.cache.", "fetch.manifest.cache."];
+
+/// None unless it is a key of a plugin.
+pub(crate) fn plugin_support<'a>(
+    name: &str,
+    given: impl Fn(&str) -> Option<&'a str>,
+) -> Option<Support> {
+    if name.strip_prefix(&metadata_prefix(&given)).is_some_and(|key| METADATA_KEYS.contains(&key)) {
+        return Some(Support::Used);
+    }
+    let key = name.strip_prefix(plugin_prefix(&given))?;
+    if STORAGE_KEYS.contains(&key) {
+        return Some(Support::Used);
+    }
+    let is_of_cache = CACHES.iter().any(|cache| key.starts_with(cache));
+    is_of_cache.then_some(Support::WithoutMeaning(Reason::Internals))
 }
 
 pub(crate) fn plugin_prefix<'a>(given: impl Fn(&str) -> Option<&'a str>) -> &'a str {

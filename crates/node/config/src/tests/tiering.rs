@@ -29,6 +29,12 @@ fn a_url_stands_for_the_keys_of_aivens_plugin() {
 }
 
 #[test]
+fn the_tuning_of_aivens_caches_is_known_and_has_no_effect() {
+    let warnings = warnings(&format!("{AIVEN}rsm.config.fetch.chunk.cache.prefetch.max.size=1"));
+    assert!(warnings.iter().any(|it| it.contains("internal implementation")), "{warnings:?}");
+}
+
+#[test]
 fn what_is_not_implemented_is_refused_by_name_and_without_secrets() {
     check_refused(&format!("{AIVEN}rsm.config.encryption.enabled=true"), "client-side encryption");
     check_refused(&format!("{AIVEN}rsm.config.segment.format=iceberg"), "Iceberg");
