@@ -123,6 +123,7 @@ pub struct Log {
     retired: AtomicBool,
     lost: Option<Lost>,
     missing: Vec<Range<Offset>>,
+    vanished: Range<Offset>,
     misplaced_start: Option<MisplacedStart>,
     damaged: Vec<Damaged>,
     malformed_epochs: Option<CheckpointError>,
@@ -339,7 +340,7 @@ impl Log {
 
     fn has_segment(&self, segment: &Arc<Segment>) -> bool {
         let state = self.lock();
-        state.segments.iter().any(|one| Arc::ptr_eq(one, segment))
+        !state.is_starting_over && state.segments.iter().any(|one| Arc::ptr_eq(one, segment))
     }
 
     fn load_failed(&self, error: LoadError) -> LogError {

@@ -91,6 +91,7 @@ struct Opened {
     epoch_marker: Option<EpochMarker>,
     lost: Option<Lost>,
     missing: Vec<Range<Offset>>,
+    vanished: Range<Offset>,
     misplaced_start: Option<MisplacedStart>,
     damaged: Vec<Damaged>,
     malformed_epochs: Option<CheckpointError>,
@@ -158,6 +159,7 @@ impl Log {
             epoch_marker,
             lost,
             missing,
+            vanished,
             misplaced_start,
             damaged,
             malformed_epochs,
@@ -175,6 +177,7 @@ impl Log {
             retired: AtomicBool::new(false),
             lost,
             missing,
+            vanished,
             misplaced_start,
             damaged,
             malformed_epochs,
@@ -215,11 +218,8 @@ impl Loader<'_> {
         snapshots.add(replay.missing_snapshots);
         let is_untouched = self.activate(&listing, &loaded, options.is_synced).await?;
         let active = loaded.segments.last().expect("a log has a segment");
-        let log_end = LogEnd {
-            offset: log_end_offset,
-            segment: active.base_offset(),
-            position: active.size(),
-        };
+        let (segment, position) = (active.base_offset(), active.size());
+        let log_end = LogEnd { offset: log_end_offset, segment, position };
         let unflushed_from = match loaded.recovery_point < log_end_offset {
             true => floor_index(&loaded.segments, loaded.recovery_point).unwrap_or(0),
             false => loaded.segments.len(),
@@ -248,6 +248,7 @@ impl Loader<'_> {
             names_changes: u64::from(!is_untouched),
             cleaned_to: None,
             truncations: 0,
+            is_starting_over: false,
             truncated_to: None,
             is_copied: false,
             awaited_recovery_point: loaded.keeps_damage.then_some(log_end_offset),
@@ -265,6 +266,7 @@ impl Loader<'_> {
             epoch_marker: listing.epoch_marker,
             lost: loaded.cut.then_some(lost),
             missing: undeleted(loaded.missing, log_start_offset),
+            vanished: listing.vanished.unwrap_or(Offset::ZERO..Offset::ZERO),
             misplaced_start: loaded.misplaced_start,
             damaged: loaded.damaged,
             malformed_epochs: loaded.malformed_epochs,

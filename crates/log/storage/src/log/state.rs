@@ -51,6 +51,9 @@ pub(super) struct State {
     pub(super) cleaned_to: Option<Offset>,
     /// Counts truncations: a reader that fails looks whether that is why.
     pub(super) truncations: u64,
+    /// Whether the files of all segments are being removed. They stay listed until the new segment
+    /// exists.
+    pub(super) is_starting_over: bool,
     /// The lowest end of the log since its copy has last followed.
     pub(super) truncated_to: Option<Offset>,
     /// Whether the log is being copied: nothing is cleaned then, for a copy that has a record must

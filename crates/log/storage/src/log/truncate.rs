@@ -226,7 +226,8 @@ impl Log {
         now_ms: i64,
     ) -> Result<(), LogError> {
         let (directory, config, segments) = {
-            let state = self.lock();
+            let mut state = self.lock();
+            state.is_starting_over = true;
             (state.directory.clone(), state.config.clone(), state.segments.clone())
         };
         writer.changing_files = true;
@@ -249,7 +250,7 @@ impl Log {
         self.sync_directory().await?;
         let epochs = {
             let mut state = self.lock();
-            state.segments = [created].into();
+            (state.segments, state.is_starting_over) = ([created].into(), false);
             state.log_start_offset = offset;
             let log_end = LogEnd { offset, segment: offset, position: 0 };
             state.truncate(log_end);

@@ -4,6 +4,7 @@
 use super::*;
 use crate::disk::simulated::HaltingDisk;
 use crate::disk::{OpenMode, with_suffix};
+use crate::log::TierState;
 use protocol::records::BatchHeader;
 
 /// A log on a slow disk with some batches, the first of them flushed.
@@ -99,6 +100,21 @@ fn given_up_append(value_bytes: usize, polls: usize) -> (Fixture, Vec<usize>, bo
     expected.push(second.len());
     assert_eq!(sizes(&fixture.log, 20), expected);
     (fixture, expected, done)
+}
+
+#[test]
+fn a_read_during_a_start_after_the_tier_does_not_fail_the_log_directory() {
+    let fixture = filled(1);
+    let (epochs, producers) = Default::default();
+    let tier = TierState { offsets: Offset(0)..Offset(50), epochs, producers };
+    let mut start = pin!(fixture.log.start_after_tier(&tier, NOW_MS));
+    let mut failure_count = 0;
+    while poll_once(&mut start).map(Result::unwrap).is_none() {
+        let read = finish(fixture.log.read(&ReadRequest::new(Offset(3), Offset(20), 1)));
+        failure_count += usize::from(read.is_err());
+        assert!(fixture.health.failure().is_none(), "{read:?}");
+    }
+    assert!(failure_count > 0);
 }
 
 #[test]
