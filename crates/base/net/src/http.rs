@@ -36,6 +36,8 @@ pub use hyper::Request;
 
 const HEAD_BYTES_MAX: usize = 1 << 20;
 const HEADER_COUNT_MAX: usize = 1024;
+/// The most memory that is reserved for a body before it arrives.
+const RESERVED_BYTES_MAX: u64 = 8 << 20;
 
 /// The body of a request that is sent, or of a response that is served.
 pub type Body = UnsyncBoxBody<Bytes, io::Error>;
@@ -248,7 +250,8 @@ impl Session {
         let read_timeout = self.read_timeout.unwrap_or(Duration::MAX);
         let reading = async move {
             let (head, mut body) = timeout(read_timeout, responding).await??.into_parts();
-            let mut bytes = Vec::new();
+            let announced = hyper::body::Body::size_hint(&body).lower();
+            let mut bytes = Vec::with_capacity(announced.min(RESERVED_BYTES_MAX) as usize);
             while let Some(frame) = timeout(read_timeout, body.frame()).await? {
                 let data = frame?.into_data().unwrap_or_default();
                 if bytes.len() + data.len() > bytes_max {

@@ -1,7 +1,7 @@
 //! A [`Store`] on `object_store`.
 //!
-//! Its requests run on threads of their own, because signatures, TLS and copies of large bodies
-//! would delay a node's other requests.
+//! Its requests run on threads of their own with a lower priority, because signatures, TLS and
+//! copies of large bodies would delay a node's other requests.
 
 use std::ops::Range;
 use std::sync::{Arc, OnceLock};
@@ -10,6 +10,7 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStoreExt, PutPayload, WriteMultipart};
+use rustix::process::{getpriority_process, setpriority_process};
 use security::ConfigMap;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{OnceCell, mpsc};
@@ -21,6 +22,8 @@ use crate::backends::Backend;
 use crate::{Store, StoreError, StoreFuture, Upload};
 
 const THREAD_COUNT_MAX: usize = 4;
+/// On a saturated processor, transfers still get a quarter of the time.
+const NICENESS: i32 = 5;
 /// The parts of one object that are sent at a time.
 const PART_COUNT_MAX: usize = 2;
 
@@ -54,6 +57,10 @@ fn runtime() -> Handle {
         let count = std::thread::available_parallelism().map_or(1, usize::from);
         let mut builder = Builder::new_multi_thread();
         builder.worker_threads(count.min(THREAD_COUNT_MAX)).thread_name("klamm-objects");
+        // Elsewhere the priority belongs to the whole process. A failure only costs latency.
+        if let (true, Ok(base)) = (cfg!(target_os = "linux"), getpriority_process(None)) {
+            builder.on_thread_start(move || _ = setpriority_process(None, base + NICENESS));
+        }
         builder.enable_all().build().ok()
     };
     RUNTIME.get_or_init(start).as_ref().map_or_else(Handle::current, |it| it.handle().clone())
@@ -89,6 +96,10 @@ impl Store for Client {
             let listing = shared.backend().await?.store.list(Some(&path(&folder)?));
             listing.map_ok(|it| (it.location.into(), it.size)).try_collect().await.map_err(failed)
         })
+    }
+
+    fn runtime(&self) -> Handle {
+        runtime()
     }
 }
 
@@ -224,13 +235,11 @@ fn is_missing(error: &object_store::Error) -> bool {
 fn failed(error: impl std::fmt::Display) -> StoreError {
     let summary = summarize(&error.to_string());
     let generic = summary.strip_prefix("Generic ").and_then(|rest| rest.split_once(" error: "));
-    let words =
-        generic.map_or(&*summary, |(_store, cause)| cause).split(' ').map(|word| {
-            match word.split_once('?') {
-                Some((url, _)) if url.contains("://") => url,
-                _ => word,
-            }
-        });
+    let cause = generic.map_or(&*summary, |(_store, cause)| cause);
+    let words = cause.split(' ').map(|word| match word.split_once('?') {
+        Some((url, _)) if url.contains("://") => url,
+        _ => word,
+    });
     StoreError::Failed(Vec::from_iter(words).join(" "))
 }
 

@@ -18,6 +18,7 @@ use std::fmt::Debug;
 use std::ops::Range;
 
 use net::BoxFuture;
+use tokio::runtime::Handle;
 
 pub use client::open;
 
@@ -46,6 +47,11 @@ pub trait Store: Debug + Send + Sync {
 
     /// The keys and sizes of the objects below a folder.
     fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>>;
+
+    /// The runtime for work on the bytes of transfers, such as their verification.
+    fn runtime(&self) -> Handle {
+        Handle::current()
+    }
 }
 
 pub trait Upload: Send {
