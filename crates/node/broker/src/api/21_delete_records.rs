@@ -3,7 +3,8 @@
 //! - DELETE on the topic. Offset -1 stands for the high watermark; what is behind it, or another
 //!   negative offset, is OFFSET_OUT_OF_RANGE.
 //! - Topics that are only compacted are POLICY_VIOLATION, internal ones
-//!   INVALID_TOPIC_EXCEPTION.
+//!   INVALID_TOPIC_EXCEPTION. Unlike in Kafka, `__remote_log_metadata` is POLICY_VIOLATION too
+//!   while a topic is tiered.
 //! - The answer comes when all partitions have a low watermark that is high enough, or when the
 //!   time is up: those that have not are REQUEST_TIMED_OUT then.
 //! - Topics and partitions are answered in their order, each once; of a partition that is named
@@ -26,6 +27,7 @@ use protocol::generated::delete_records_response::{
 };
 use protocol::generated::{DeleteRecordsRequest, DeleteRecordsResponse};
 use protocol::ids::Offset;
+use protocol::topic_names::REMOTE_LOG_METADATA;
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -112,6 +114,9 @@ async fn begin(
     let known = known.ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)?;
     if topic_names::is_internal(topic) {
         return Err(ErrorCode::INVALID_TOPIC_EXCEPTION);
+    }
+    if topic == REMOTE_LOG_METADATA && image.configs().any_tiered_topic().is_some() {
+        return Err(ErrorCode::POLICY_VIOLATION);
     }
     let partition =
         broker.partitions.find(TopicIdPartition { topic_id: known.id, partition: index })?;

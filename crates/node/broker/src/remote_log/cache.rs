@@ -133,8 +133,7 @@ impl<K: Ord + Copy, V> Cache<K, V> {
         state.weight -= state.entries.remove(&key).map_or(0, |entry| entry.weight);
     }
 
-    /// Evicts the values that were downloaded before this time, even those in use: the retries of a
-    /// consumer must not keep a damaged file.
+    /// Evicts the values that were downloaded before this time, even those in use.
     pub(super) fn evict_before(&self, time_ms: u64) {
         let state = &mut *lock(&self.0);
         state.entries.retain(|_, entry| entry.loaded_ms >= time_ms);

@@ -13,6 +13,7 @@ use std::sync::atomic::Ordering;
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::{SegmentUpload, UploadError};
 use tier::{Chunks, Limits, PartitionName, RemoteSegment, SegmentState};
+use tokio::task::JoinSet;
 use tracing::{debug, warn};
 
 use super::gauges::Operation;
@@ -35,14 +36,28 @@ struct Attempt<'a> {
 impl RemoteLog {
     /// Returns whether it has copied a segment.
     pub(super) async fn copy_next(
-        &self,
-        partition: &LocalPartition,
-        tiered: &TieredPartition,
+        self: &Arc<Self>,
+        partition: &Arc<LocalPartition>,
+        tiered: &Arc<TieredPartition>,
     ) -> Result<bool, TierError> {
         let epoch = partition.leader_epoch();
         if self.copyable(partition)?.is_empty() {
             return Ok(false);
         }
+        let (remote_log, partition, tiered) =
+            (Arc::clone(self), Arc::clone(partition), Arc::clone(tiered));
+        let copy = async move { remote_log.copy(&partition, &tiered, epoch).await };
+        let mut task = JoinSet::new();
+        task.spawn_on(copy, &self.parts.store.runtime());
+        task.join_all().await.remove(0)
+    }
+
+    async fn copy(
+        &self,
+        partition: &LocalPartition,
+        tiered: &TieredPartition,
+        epoch: LeaderEpoch,
+    ) -> Result<bool, TierError> {
         let _permit = self.unless_ended(self.copiers.enter(self.settings().copy_count_max)).await?;
         let copy = Attempt { remote_log: self, partition, tiered, name: name_of(partition), epoch };
         let copied = copy.run(self.copyable(partition)?).await;
@@ -165,9 +180,7 @@ impl Attempt<'_> {
         while let Some(batches) = self.checked(upload.read(READ_BYTES).await)? {
             let per_second = remote_log.settings().copy_bytes_per_second;
             let per_second = per_second.min(remote_log.parts.store_config.upload_bytes_per_second);
-            remote_log
-                .throttle(&remote_log.copy_throttle, batches.len() as u64, per_second)
-                .await?;
+            remote_log.throttle(&remote_log.copy_quota, batches.len() as u64, per_second).await?;
             self.check_leadership()?;
             remote_log.request(object.write(encoder.push(batches)?)).await?;
         }
@@ -183,7 +196,9 @@ impl Attempt<'_> {
         error: TierError,
     ) -> Result<Option<u64>, TierError> {
         let remote_log = self.remote_log;
-        if remote_log.topic.state_of(&self.name, segment.id) != Some(SegmentState::CopyStarted) {
+        let state = remote_log.topic.with(self.partition, |it| Some(it.get(segment.id)?.state));
+        // Otherwise the records still account for the objects, or are being replayed.
+        if matches!(state, Ok(None | Some(SegmentState::DeleteStarted))) {
             let keys = remote_log.layout().all_keys(&self.name, segment);
             remote_log.request(remote_log.parts.store.delete(keys)).await?;
         }

@@ -1,59 +1,45 @@
 //! Downloads the indexes and pieces of remote segments, verifies them, and caches them: indexes in
-//! memory, and pieces in files, from which responses are sent without a copy.
-//!
-//! Invariants:
-//! - The cache never fills a disk. It takes at most a tenth of it, and keeps its pieces in a small
-//!   amount of memory while less than a tenth is free.
-//! - The file of a piece exists for as long as a response refers to it.
-//! - File names are random, so brokers that share the directory never write to the same file.
+//! memory, and pieces as `cached_piece` describes.
 
 use std::ops::Range;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, OnceLock};
-use std::{fs, io};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, OnceLock};
 
+use exposition::Histogram;
 use futures_util::future::try_join_all;
-use net::BoxFuture;
-use net::file_slice::{FileSlice, FileSource};
 use protocol::Uuid;
-use protocol::ids::{LeaderEpoch, Offset};
-use quorum::slice_of;
+use protocol::ids::Offset;
 use storage::checkpoint::WholeFile;
-use storage::directories::REMOTE_CACHE_NAME;
-use storage::disk::{Disk, OpenMode};
 use storage::leader_epochs::LeaderEpochs;
 use storage::producer_state::ProducerSnapshot;
-use storage::transaction_index::{AbortedTransaction, TransactionIndex};
+use storage::transaction_index::TransactionIndex;
 use tier::pieces::{self, BatchMap, Piece};
 use tier::{Chunks, Damage, Malformed, PartitionName, RemoteSegment};
-use tokio::runtime::Handle;
 use tokio::sync::OnceCell;
-use tracing::warn;
+use tokio::time::Instant;
 
 use super::cache::{Cache, Lookup};
+use super::cached_piece::{CachedPiece, MEMORY_BYTES_MAX};
 use super::gauges::Operation;
-use super::upkeep::Pool;
+use super::limits::{Pool, Quota};
 use super::{RemoteLog, TierError};
-use crate::partitions::{Download, Throttle};
+use crate::partitions::Download;
 
 const INDEX_BYTES_MAX: u64 = 256 << 20;
-/// The memory for pieces that find no room on the disk.
-const MEMORY_BYTES_MAX: u64 = 64 << 20;
-const FILE_PREFIX: &str = "klamm-piece-";
-/// Kafka deletes such files, and fails to start with any other.
-const FILE_SUFFIX: &str = ".tmp";
 
 #[derive(Default)]
 pub(super) struct Downloads {
     pub(super) indexes: Cache<Uuid, SegmentIndex>,
     pub(super) pieces: Cache<(Uuid, usize), CachedPiece>,
     pub(super) readers: Pool,
-    throttle: Mutex<Throttle>,
+    pub(super) quota: Quota,
+    /// The durations of the downloads of pieces.
+    pub(super) times: Histogram,
     /// Set once the files of an earlier run are removed.
-    directory: OnceCell<PathBuf>,
+    pub(super) directory: OnceCell<PathBuf>,
     /// The weight of all pieces, as the last download has found it.
-    weight_max: AtomicU64,
+    pub(super) weight_max: AtomicU64,
 }
 
 /// The part of a segment's indexes that readers need.
@@ -75,41 +61,6 @@ pub(super) struct DownloadedIndex {
     pub(super) epochs: LeaderEpochs,
     size: usize,
 }
-
-#[derive(Debug)]
-pub(super) struct CachedPiece {
-    pub(super) batches: BatchMap,
-    /// Whether it was downloaded before a reader needed it.
-    pub(super) is_read_ahead: bool,
-    /// Whether the read-ahead from it has been started.
-    pub(super) is_visited: AtomicBool,
-    /// The searches for its aborted transactions that wait for an index.
-    pub(super) searches: Mutex<Vec<AbortSearch>>,
-    /// Whether a read of its file has failed.
-    is_broken: AtomicBool,
-    content: Content,
-}
-
-#[derive(Debug)]
-enum Content {
-    File { source: Arc<dyn FileSource>, _name: FileName },
-    Memory(Vec<u8>),
-}
-
-/// The progress of a search for the aborted transactions among `offsets`.
-#[derive(Debug)]
-pub(super) struct AbortSearch {
-    pub(super) offsets: Range<Offset>,
-    /// Another leader's log may have other segments.
-    pub(super) epoch: LeaderEpoch,
-    /// The markers below this offset were looked at.
-    pub(super) next: Offset,
-    pub(super) found: Vec<AbortedTransaction>,
-}
-
-/// Removes its file when it is dropped.
-#[derive(Debug)]
-struct FileName(Arc<dyn Disk>, PathBuf);
 
 /// A segment with the partition that it belongs to.
 #[derive(Clone)]
@@ -142,14 +93,14 @@ impl RemoteLog {
     ) -> Cached<CachedPiece> {
         let loading_max = self.settings().pending_count_max;
         let (pieces, key) = (&self.downloads.pieces, (source.segment.id, number));
-        if pieces.peek(key).is_some_and(|it| it.is_broken.load(Ordering::Relaxed)) {
+        if pieces.peek(key).is_some_and(|it| it.is_broken()) {
             pieces.evict(key);
         }
         match pieces.get(key, self.now_ms(), loading_max) {
             Lookup::Done(result) => Ok(result),
             Lookup::Pending(download) => Err(download),
             Lookup::Claimed(download) => {
-                tokio::spawn(Arc::clone(self).load_piece(
+                self.parts.store.runtime().spawn(Arc::clone(self).load_piece(
                     source.clone(),
                     Arc::clone(index),
                     number,
@@ -191,7 +142,7 @@ impl RemoteLog {
                 loading_max,
                 weight_max.load(Ordering::Relaxed) / 3,
             ) {
-                tokio::spawn(Arc::clone(self).load_piece(
+                self.parts.store.runtime().spawn(Arc::clone(self).load_piece(
                     source.clone(),
                     Arc::clone(&index),
                     number,
@@ -231,11 +182,7 @@ impl RemoteLog {
         let loaded = async {
             let _permit = self.downloads.readers.enter(self.settings().download_count_max).await;
             let (batches, bytes) = self.download_piece(&source, &index, number).await?;
-            let (content, weight) = self.keep(bytes).await;
-            let (is_visited, searches, is_broken) = Default::default();
-            let piece =
-                CachedPiece { batches, is_read_ahead, is_visited, searches, is_broken, content };
-            Ok((piece, weight))
+            Ok(self.keep(batches, bytes, is_read_ahead).await)
         };
         let loaded = loaded.await;
         self.note_download(&source, Some(number), loaded.as_ref().map(|(it, _)| it.batches.size));
@@ -281,12 +228,13 @@ impl RemoteLog {
         let range = piece.download_range(segment);
         let stored @ Range { start, end } = index.chunks.stored_range(&range);
         let per_second = self.settings().fetch_bytes_per_second;
-        self.throttle(&self.downloads.throttle, end - start, per_second).await?;
-        let key = self.layout().log_key(name, segment);
+        self.throttle(&self.downloads.quota, end - start, per_second).await?;
+        let (key, started) = (self.layout().log_key(name, segment), Instant::now());
         let bytes = match stored.is_empty() {
             true => Vec::new(),
             false => self.request(self.parts.store.get(key.clone(), Some(stored))).await?,
         };
+        self.downloads.times.observe_duration(started.elapsed());
         let corrupt = |error: Malformed| TierError::Damaged(format!("the object {key}: {error}"));
         let mut bytes = index.chunks.decode(&range, bytes).map_err(corrupt)?;
         let batches = piece.verify(segment, &bytes).map_err(corrupt)?;
@@ -307,136 +255,11 @@ impl RemoteLog {
             self.report_damage(name, segment, Damage { piece, reason: reason.clone() });
         }
     }
-
-    /// Puts a piece into a file if possible. Returns its weight too.
-    async fn keep(&self, bytes: Vec<u8>) -> (Content, u64) {
-        let size = bytes.len() as u64;
-        if let Some(content) = self.write_file(&bytes).await {
-            return (content, size);
-        }
-        let weight_max = self.downloads.weight_max.fetch_max(MEMORY_BYTES_MAX, Ordering::Relaxed);
-        (Content::Memory(bytes), size * weight_max.div_ceil(MEMORY_BYTES_MAX).max(1))
-    }
-
-    async fn write_file(&self, bytes: &[u8]) -> Option<Content> {
-        let (disk, Downloads { directory, weight_max, .. }) =
-            (&self.parts.environment.disk, &self.downloads);
-        let directory = directory.get_or_try_init(|| self.prepare_directory()).await.ok()?;
-        // A cleaner of temporary files may have removed it.
-        disk.create_directories(directory).await.ok()?;
-        let space = disk.space(directory).await.ok()?;
-        let tenth = space.total_bytes / 10;
-        weight_max.store(self.parts.store_config.cache_bytes.min(tenth), Ordering::Relaxed);
-        if space.usable_bytes < tenth {
-            return None;
-        }
-        let id = self.parts.environment.random.uuid();
-        let name = FileName(
-            Arc::clone(disk),
-            directory.join(format!("{FILE_PREFIX}{}-{id}{FILE_SUFFIX}", self.local)),
-        );
-        let file = disk.open(&name.1, OpenMode::WriteOrCreatePrivate).await.ok()?;
-        file.write_at(&[bytes], 0).await.ok()?;
-        Some(Content::File { source: slice_of(file, 0, 0).source, _name: name })
-    }
-
-    /// Creates the directory of the cache, and removes this broker's files from it.
-    async fn prepare_directory(&self) -> Result<PathBuf, ()> {
-        let (disk, logs) = (&self.parts.environment.disk, self.parts.partitions.logs());
-        let in_logs = logs
-            .directories()
-            .iter()
-            .find(|it| it.is_online())
-            .map(|it| it.path().join(REMOTE_CACHE_NAME));
-        let configured = self.parts.store_config.cache_directory.as_ref().map(PathBuf::from);
-        let directory = configured.or(in_logs).ok_or(())?;
-        disk.create_directories(&directory).await.map_err(drop)?;
-        let prefix = format!("{FILE_PREFIX}{}-", self.local);
-        for entry in disk.list(&directory).await.map_err(drop)? {
-            if entry.name.starts_with(&prefix) {
-                disk.remove_file(&directory.join(entry.name)).await.map_err(drop)?;
-            }
-        }
-        Ok(directory)
-    }
-
-    /// Frees the space of an earlier run's pieces, also if nothing is downloaded in this one.
-    pub(super) async fn clear_cache(&self) {
-        // Each download tries again.
-        if self.downloads.directory.get_or_try_init(|| self.prepare_directory()).await.is_err() {
-            warn!("the cache directory of tiered storage is not writable; caching in memory");
-        }
-    }
 }
 
 impl SegmentIndex {
     /// An estimate of its memory.
     fn weight(&self) -> u64 {
         (size_of_val(&*self.pieces) + self.aborted.size_bytes() + 1024) as u64
-    }
-}
-
-impl CachedPiece {
-    pub(super) fn slice(self: &Arc<Self>, range: Range<usize>) -> FileSlice {
-        FileSlice { source: Arc::clone(self) as _, position: range.start as u64, size: range.len() }
-    }
-}
-
-impl FileSource for CachedPiece {
-    fn read_at<'a>(
-        &'a self,
-        buffer: &'a mut [u8],
-        position: u64,
-    ) -> BoxFuture<'a, io::Result<usize>> {
-        match &self.content {
-            Content::File { source, .. } => Box::pin(async move {
-                let expects_bytes = !buffer.is_empty() && position < self.batches.size as u64;
-                let read = source.read_at(buffer, position).await;
-                let is_read = read.as_ref().is_ok_and(|size| *size > 0 || !expects_bytes);
-                self.is_broken.fetch_or(!is_read, Ordering::Relaxed);
-                read
-            }),
-            Content::Memory(bytes) => {
-                let read =
-                    io::Read::read(&mut bytes.get(position as usize..).unwrap_or_default(), buffer);
-                Box::pin(async { read })
-            }
-        }
-    }
-
-    fn system_file(&self) -> BoxFuture<'_, io::Result<Option<Arc<fs::File>>>> {
-        match &self.content {
-            Content::File { source, .. } => Box::pin(async move {
-                let file = source.system_file().await;
-                let size = self.batches.size as u64;
-                let is_whole =
-                    |file: &Arc<fs::File>| file.metadata().is_ok_and(|it| it.len() == size);
-                let is_intact = file.as_ref().is_ok_and(|file| file.iter().all(is_whole));
-                self.is_broken.fetch_or(!is_intact, Ordering::Relaxed);
-                file
-            }),
-            Content::Memory(_) => Box::pin(async { Ok(None) }),
-        }
-    }
-
-    fn run_read<'a>(
-        &'a self,
-        size: usize,
-        read: &'a mut (dyn FnMut() + Send),
-    ) -> BoxFuture<'a, ()> {
-        match &self.content {
-            Content::File { source, .. } => source.run_read(size, read),
-            Content::Memory(_) => Box::pin(async move { read() }),
-        }
-    }
-}
-
-impl Drop for FileName {
-    fn drop(&mut self) {
-        // Otherwise the next start removes it.
-        if let Ok(runtime) = Handle::try_current() {
-            let (disk, path) = (Arc::clone(&self.0), std::mem::take(&mut self.1));
-            runtime.spawn(async move { disk.remove_file(&path).await });
-        }
     }
 }

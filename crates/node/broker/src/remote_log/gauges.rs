@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use exposition::Family;
+use exposition::{Family, Statistic, Unit};
 use protocol::topic::TopicName;
 use tier::SegmentState;
 
@@ -34,6 +34,8 @@ pub(super) struct Amount {
 /// The remote segments of a partition, and those that are due to be copied or deleted.
 pub(super) struct Usage {
     pub(super) remote: Amount,
+    /// The remote bytes, and those that are only local.
+    total_bytes: u64,
     pub(super) copy_lag: Amount,
     pub(super) delete_lag: Amount,
 }
@@ -65,8 +67,10 @@ impl RemoteLog {
     /// None unless this broker leads the partition and has loaded its metadata.
     pub(super) fn usage(&self, partition: &LocalPartition) -> Option<Usage> {
         let end = self.tiered_end_of(partition).ok().filter(|_| partition.is_leader())?;
-        let mut closed = partition.log().segment_extents();
-        closed.pop();
+        let local = partition.log().segment_extents();
+        let only_local = local.iter().filter(|segment| segment.offsets.end > end);
+        let only_local_bytes: u64 = only_local.map(|segment| segment.size).sum();
+        let closed = &local[..local.len() - 1];
         let is_copying = partition.log().config().tier?.is_copying;
         let uncopied = closed.iter().filter(|segment| is_copying && segment.offsets.end > end);
         let start = partition.log().log_start_offset();
@@ -79,6 +83,7 @@ impl RemoteLog {
                     bytes: segments.size(),
                     segment_count: segments.segments().len() as u64,
                 },
+                total_bytes: segments.size() + only_local_bytes,
                 copy_lag: uncopied.map(|segment| segment.size).collect(),
                 delete_lag: expired.chain(begun).map(|segment| segment.size).collect(),
             }
@@ -112,12 +117,55 @@ impl RemoteLog {
             (&families::REMOTE_DELETE_LAG_SEGMENTS, delete_lag.segment_count),
         ]
     }
+
+    /// The sizes of a led partition, as percentages of its limits.
+    fn collect_retention(&self, partition: &LocalPartition, exposition: &mut Exposition) {
+        let (log, config) = (partition.log(), partition.log().config());
+        let (Some(usage), Some(tier)) = (self.usage(partition), config.tier) else { return };
+        let index = partition.id().partition.to_string();
+        let labels = [("topic", partition.topic_partition().topic.as_str()), ("partition", &index)];
+        for (family, size, limit) in [
+            (&families::REMOTE_RETENTION_PERCENT, usage.total_bytes, config.retention_bytes),
+            (&families::LOCAL_RETENTION_PERCENT, log.size_bytes(), tier.local_retention_bytes),
+        ] {
+            let percent = limit.and_then(|limit| size.saturating_mul(100).checked_div(limit));
+            exposition.sample(family, &labels, percent.unwrap_or(0));
+        }
+    }
+
+    fn collect_transfers(&self, exposition: &mut Exposition) {
+        let (downloads, settings, now_ms) = (&self.downloads, self.settings(), self.now_ms());
+        let (weight, loading_count) = downloads.pieces.usage();
+        let queued = (loading_count + downloads.indexes.usage().1)
+            .saturating_sub(settings.download_count_max);
+        exposition.sample(&families::REMOTE_READER_QUEUE, &[], queued as u64);
+        exposition.sample(&families::REMOTE_CACHE_BYTES, &[], weight);
+        let times = downloads.times.snapshot();
+        exposition.histogram(&families::REMOTE_READ_TIME, &[], &times, Unit::Milliseconds);
+        let expired = self.expired_lookup_count.load(Ordering::Relaxed);
+        exposition.sample(&families::REMOTE_LOOKUP_EXPIRES, &[], expired);
+        for (family, pool, size) in [
+            (&families::REMOTE_READER_IDLE, &downloads.readers, settings.download_count_max),
+            (&families::REMOTE_COPIER_IDLE, &self.copiers, settings.copy_count_max),
+        ] {
+            exposition.sample(family, &[], pool.idle_ratio(size));
+        }
+        for (family, quota, statistic) in [
+            (&families::REMOTE_COPY_THROTTLE_AVERAGE, &self.copy_quota, Statistic::Average),
+            (&families::REMOTE_COPY_THROTTLE_MAX, &self.copy_quota, Statistic::Max),
+            (&families::REMOTE_FETCH_THROTTLE_AVERAGE, &downloads.quota, Statistic::Average),
+            (&families::REMOTE_FETCH_THROTTLE_MAX, &downloads.quota, Statistic::Max),
+        ] {
+            exposition.sample(family, &[], quota.throttle_time_ms(statistic, now_ms));
+        }
+    }
 }
 
 impl GaugeSource for RemoteLog {
     fn collect(&self, exposition: &mut Exposition) {
         let mut topics = BTreeMap::<TopicName, [_; 16]>::new();
         for partition in self.tiered_partitions() {
+            self.collect_retention(&partition, exposition);
             let samples = self.samples(&partition);
             let topic = partition.topic_partition().topic.clone();
             let sums = topics.entry(topic).or_insert(samples.map(|(family, _)| (family, 0)));
@@ -128,11 +176,7 @@ impl GaugeSource for RemoteLog {
                 exposition.sample(family, &[("topic", topic.as_str())], *sum);
             }
         }
-        let (weight, loading_count) = self.downloads.pieces.usage();
-        let queued = (loading_count + self.downloads.indexes.usage().1)
-            .saturating_sub(self.settings().download_count_max);
-        exposition.sample(&families::REMOTE_READER_QUEUE, &[], queued as u64);
-        exposition.sample(&families::REMOTE_CACHE_BYTES, &[], weight);
+        self.collect_transfers(exposition);
     }
 }
 

@@ -5,7 +5,9 @@
 //! | `metadata_topic`, `replay` | write and follow `__remote_log_metadata` |
 //! | `upkeep` | runs `copying`, `expiration` and `scrubbing` for each partition |
 //! | `orphans` | deletes the segments of deleted topics |
-//! | `reading`, `following` | serve consumers and new followers from `downloads` and `cache` |
+//! | `reading`, `following` | serve consumers and new followers from `downloads` |
+//! | `downloads`, `cache`, `cached_piece` | download, verify and keep indexes and records |
+//! | `limits` | bound the concurrency and the rate of transfers |
 //! | `status`, `missing_store`, `gauges` | findings and metrics |
 //!
 //! Invariants:
@@ -15,11 +17,13 @@
 //! - A partition with nothing to copy, delete or scrub causes no request.
 
 mod cache;
+mod cached_piece;
 mod copying;
 mod downloads;
 mod expiration;
 mod following;
 mod gauges;
+mod limits;
 mod metadata_topic;
 mod missing_store;
 mod orphans;
@@ -30,6 +34,7 @@ mod status;
 mod upkeep;
 
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
@@ -38,7 +43,6 @@ use net::BoxFuture;
 use objects::{Store, StoreError, StoreFuture};
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
-use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use storage::log::{LogError, ReadRequest, TierState, TimestampOffset, UploadError};
 use tier::{Layout, Lineage, Malformed, PartitionName, RemotePartition};
@@ -54,13 +58,14 @@ use crate::effective_config::EffectiveConfig;
 use crate::environment::Environment;
 use crate::metadata_cache::MetadataCache;
 use crate::partitions::{
-    LocalPartition, Partitions, RemoteRead, RemoteTier, Throttle, Unavailable, until_available,
+    LocalPartition, Partitions, RemoteRead, RemoteTier, Unavailable, until_available,
 };
 use crate::signal::Signal;
 use downloads::Downloads;
+use limits::{Pool, Quota};
 use metadata_topic::MetadataTopic;
 pub(crate) use missing_store::report_missing_store;
-use upkeep::{Pool, TieredPartition};
+use upkeep::TieredPartition;
 
 /// Bounds a request whatever the store does, also on a hanging file system.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(300);
@@ -87,7 +92,9 @@ pub(crate) struct RemoteLog {
     tiered: Mutex<BTreeMap<TopicIdPartition, Arc<TieredPartition>>>,
     copiers: Pool,
     deleters: Pool,
-    copy_throttle: Mutex<Throttle>,
+    copy_quota: Quota,
+    /// The offset lookups that have timed out.
+    expired_lookup_count: AtomicU64,
     /// Starts a round of the upkeep before its time.
     wake: Signal,
     end: watch::Receiver<bool>,
@@ -121,7 +128,8 @@ impl RemoteLog {
             tiered: Mutex::default(),
             copiers: Pool::default(),
             deleters: Pool::default(),
-            copy_throttle: Mutex::default(),
+            copy_quota: Quota::default(),
+            expired_lookup_count: AtomicU64::new(0),
             wake: Signal::default(),
             end: ended,
         });
@@ -198,13 +206,8 @@ impl RemoteLog {
     }
 
     /// Waits until a quota allows what was transferred so far, and `bytes` more.
-    async fn throttle(
-        &self,
-        throttle: &Mutex<Throttle>,
-        bytes: u64,
-        per_second: u64,
-    ) -> Result<(), TierError> {
-        let wait_ms = lock(throttle).note(bytes, per_second as f64, self.now_ms());
+    async fn throttle(&self, quota: &Quota, bytes: u64, per_second: u64) -> Result<(), TierError> {
+        let wait_ms = quota.charge(bytes, per_second, self.now_ms());
         match wait_ms {
             0 => self.unless_ended(tokio::task::yield_now()).await,
             _ => self.sleep(Duration::from_millis(wait_ms)).await,
@@ -216,7 +219,10 @@ impl RemoteLog {
         lookup: impl Future<Output = Result<T, ErrorCode>>,
     ) -> Result<T, ErrorCode> {
         let limit = Duration::from_millis(self.settings().lookup_timeout_ms);
-        timeout(limit, lookup).await.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT))
+        timeout(limit, lookup).await.unwrap_or_else(|_| {
+            self.expired_lookup_count.fetch_add(1, Ordering::Relaxed);
+            Err(ErrorCode::REQUEST_TIMED_OUT)
+        })
     }
 }
 

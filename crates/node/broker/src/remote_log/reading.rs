@@ -16,7 +16,8 @@ use storage::log::{ReadRequest, TimestampOffset, find_in_batch};
 use storage::transaction_index::{AbortedTransaction, TransactionSearch};
 use tier::{Link, SegmentState, pieces};
 
-use super::downloads::{AbortSearch, Cached, CachedPiece, Source};
+use super::cached_piece::{AbortSearch, CachedPiece};
+use super::downloads::{Cached, SegmentIndex, Source};
 use super::{RemoteLog, TierError, name_of};
 use crate::partitions::{LocalPartition, RemoteRead, Unavailable, until_available};
 
@@ -46,7 +47,7 @@ impl RemoteLog {
             if index.piece_ends[number].get().is_some_and(|end| *end <= offset) {
                 continue;
             }
-            let piece = self.available(&place, self.cached_piece(&place.source, &index, number))?;
+            let piece = self.intact_piece(&place, &index, number).await?;
             if offset < piece.batches.end_offset {
                 found = Some((number, piece));
                 break;
@@ -151,9 +152,7 @@ impl RemoteLog {
             if index.pieces[number].max_timestamp_ms.is_some_and(|max| max < timestamp) {
                 continue;
             }
-            let piece =
-                || ready(self.available(place, self.cached_piece(&place.source, &index, number)));
-            let piece = until_available(piece).await?;
+            let piece = until_available(|| self.intact_piece(place, &index, number)).await?;
             let bytes = piece.slice(0..piece.batches.size).copy(usize::MAX).await;
             let bytes = bytes.map_err(|_| ErrorCode::KAFKA_STORAGE_ERROR)?;
             for batch in StoredBatches::new(&bytes, place.source.segment.offsets.start.0) {
@@ -246,6 +245,19 @@ impl RemoteLog {
             self.with_segments(partition, |segments, lineage| segments.find(lineage, offset))?;
         let Link { segment, offsets } = link.ok_or_else(|| self.on_gap(partition, offset))?;
         Ok(Place { partition, source: Source { name: name_of(partition), segment }, offsets })
+    }
+
+    /// Downloads a piece again if its file was altered.
+    async fn intact_piece(
+        self: &Arc<Self>,
+        place: &Place<'_>,
+        index: &Arc<SegmentIndex>,
+        number: usize,
+    ) -> Result<Arc<CachedPiece>, Unavailable> {
+        let cached = || self.available(place, self.cached_piece(&place.source, index, number));
+        let piece = cached()?;
+        piece.verify_if_due(&index.pieces[number], &place.source.segment, self.now_ms()).await;
+        if piece.is_broken() { cached() } else { Ok(piece) }
     }
 
     fn available<V>(&self, place: &Place<'_>, cached: Cached<V>) -> Result<Arc<V>, Unavailable> {

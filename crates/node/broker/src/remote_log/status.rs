@@ -22,6 +22,8 @@ const INTERVAL_MS_MAX: u64 = 5_000;
 const URGENT_SECONDS: u64 = 6 * 3600;
 /// The shortest outage whose disk usage is extrapolated.
 const FORECAST_MS_MIN: u64 = 3_000;
+/// The time for which metadata may be loading without a finding.
+const LOADING_MS_MAX: u64 = 30_000;
 pub(super) const CHECK: &str = "remote-storage";
 
 /// The problems of one partition.
@@ -83,12 +85,14 @@ impl RemoteLog {
         if let Some(error) = &probe_error {
             warn!("remote storage is unusable, so segments stay on the local disks: {error}");
         }
+        let mut loading_since_ms = None;
         loop {
             let partitions = self.tiered_partitions();
             self.parts.environment.findings.publish_tier_usage(self.total_usage(&partitions));
             let mut findings =
                 Vec::from_iter(partitions.iter().flat_map(|it| self.findings_of(it)));
-            findings.extend(self.topic_finding().filter(|_| !partitions.is_empty()));
+            let loading = self.loading_finding(&partitions, &mut loading_since_ms);
+            findings.extend(self.topic_finding().filter(|_| !partitions.is_empty()).or(loading));
             findings
                 .extend(self.outage_finding(&partitions, probe_error.clone(), &mut outage).await);
             let next = findings.into_iter().map(|it| self.parts.environment.findings.raise(it));
@@ -256,18 +260,40 @@ impl RemoteLog {
         [gap, damaged, unknown].into_iter().flatten().collect()
     }
 
-    /// Omits the partitions that this broker does not lead, or whose metadata it has not loaded.
+    /// Over the partitions that this broker leads. Their remote part is known once it is loaded.
     fn total_usage(&self, partitions: &[Arc<LocalPartition>]) -> TierUsage {
         let mut total = TierUsage::default();
-        for partition in partitions {
-            let Some(usage) = self.usage(partition) else { continue };
+        for partition in partitions.iter().filter(|partition| partition.is_leader()) {
             total.partition_count += 1;
             total.local_bytes += partition.log().size_bytes();
+            let Some(usage) = self.usage(partition) else { continue };
             total.remote_bytes += usage.remote.bytes;
             total.upload_lag_bytes += usage.copy_lag.bytes;
             total.upload_lag_segment_count += usage.copy_lag.segment_count;
         }
         total
+    }
+
+    fn loading_finding(
+        &self,
+        partitions: &[Arc<LocalPartition>],
+        since_ms: &mut Option<u64>,
+    ) -> Option<Finding> {
+        let loading = partitions.iter().filter(|it| self.topic.with(it, |_| ()).is_err());
+        let (partitions, now_ms) = (Vec::from_iter(loading.map(|it| label(it))), self.now_ms());
+        *since_ms = since_ms.or(Some(now_ms)).filter(|_| !partitions.is_empty());
+        (now_ms >= (*since_ms)? + LOADING_MS_MAX).then(|| Finding {
+            check: CHECK,
+            is_critical: false,
+            message: format!(
+                "Broker {} has not loaded {REMOTE_LOG_METADATA}, so it neither copies, serves nor \
+                 counts the remote segments of some partitions.",
+                self.local
+            ),
+            next_step: "Check that the topic's partitions have leaders, and the broker's log."
+                .to_owned(),
+            partitions,
+        })
     }
 
     fn topic_finding(&self) -> Option<Finding> {

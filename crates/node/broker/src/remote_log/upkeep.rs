@@ -5,7 +5,7 @@
 //! left, so that neither starves, and backs off after failures.
 
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -13,7 +13,6 @@ use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use protocol::{ErrorCode, Uuid};
 use tier::{Limits, Lineage, LocalLog, LocalSegment};
-use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::task::JoinSet;
 
 use super::gauges::Counters;
@@ -31,6 +30,8 @@ const GRACE_INTERVAL_COUNT: u64 = 10;
 #[derive(Default)]
 pub(super) struct TieredPartition {
     is_busy: AtomicBool,
+    /// Whether [`RemoteLog::check_local_start`] has succeeded.
+    is_start_checked: AtomicBool,
     /// The time before which its active segment is not rolled for local retention.
     next_roll_ms: AtomicU64,
     status: Mutex<Status>,
@@ -46,12 +47,6 @@ pub(super) struct TieredPartition {
 #[derive(Default)]
 pub(super) struct FirstSeen(BTreeMap<Uuid, u64>);
 
-/// Limits concurrent operations to a number that may change.
-pub(super) struct Pool {
-    permits: Semaphore,
-    size: AtomicUsize,
-}
-
 impl TieredPartition {
     pub(super) fn status(&self) -> MutexGuard<'_, Status> {
         lock(&self.status)
@@ -66,26 +61,6 @@ impl FirstSeen {
 
     pub(super) fn age_ms(&self, id: Uuid, now_ms: u64) -> u64 {
         self.0.get(&id).map_or(0, |seen_ms| now_ms - seen_ms)
-    }
-}
-
-impl Default for Pool {
-    fn default() -> Self {
-        Self { permits: Semaphore::new(0), size: AtomicUsize::new(0) }
-    }
-}
-
-impl Pool {
-    pub(super) async fn enter(&self, size: usize) -> SemaphorePermit<'_> {
-        self.permits.add_permits(size.saturating_sub(self.size.fetch_max(size, Ordering::Relaxed)));
-        loop {
-            let permit = self.permits.acquire().await.expect("the semaphore is never closed");
-            let shrink = |present: usize| (present > size).then(|| present - 1);
-            match self.size.try_update(Ordering::Relaxed, Ordering::Relaxed, shrink) {
-                Ok(_) => permit.forget(),
-                Err(_) => return permit,
-            }
-        }
     }
 }
 
@@ -148,7 +123,16 @@ impl RemoteLog {
         Arc::clone(lock(&self.tiered).entry(partition.id()).or_default())
     }
 
-    async fn maintain(&self, partition: &LocalPartition, tiered: &TieredPartition) {
+    async fn maintain(
+        self: &Arc<Self>,
+        partition: &Arc<LocalPartition>,
+        tiered: &Arc<TieredPartition>,
+    ) {
+        if !tiered.is_start_checked.load(Ordering::Relaxed) {
+            // The next round tries again.
+            let Ok(()) = Box::pin(self.check_local_start(partition)).await else { return };
+            tiered.is_start_checked.store(true, Ordering::Relaxed);
+        }
         let mut failure_count = 0;
         while !*self.end.borrow() && self.release_local_segments(partition, tiered).await.is_ok() {
             if !partition.is_leader() {

@@ -320,6 +320,32 @@ families! {
     REMOTE_READER_QUEUE, Gauge,
         "kafka_log_remote_remotestoragethreadpool_remotelogreadertaskqueuesize",
         "Downloads that wait for one of remote.log.reader.threads.";
+    REMOTE_READER_IDLE, Gauge,
+        "kafka_log_remote_remotestoragethreadpool_remotelogreaderavgidle_percent",
+        "Fraction of remote.log.reader.threads, 0 to 1, that is idle now.";
+    REMOTE_COPIER_IDLE, Gauge,
+        "kafka_log_remote_remotelogmanager_remotelogmanagertasksavgidle_percent",
+        "Fraction of remote.log.manager.copier.thread.pool.size, 0 to 1, that is idle now.";
+    REMOTE_READ_TIME, Histogram,
+        "kafka_log_remote_remotelogmanager_remotelogreaderfetchrateandtimems",
+        "Time to download a piece of a segment, in milliseconds.";
+    REMOTE_COPY_THROTTLE_AVERAGE, Gauge,
+        "kafka_server_remotelogmanager_remote_copy_throttle_time_avg",
+        "Average throttle time of uploads in the last minute, in milliseconds.";
+    REMOTE_COPY_THROTTLE_MAX, Gauge, "kafka_server_remotelogmanager_remote_copy_throttle_time_max",
+        "Longest throttle time of uploads in the last minute, in milliseconds.";
+    REMOTE_FETCH_THROTTLE_AVERAGE, Gauge,
+        "kafka_server_remotelogmanager_remote_fetch_throttle_time_avg",
+        "Average throttle time of downloads in the last minute, in milliseconds.";
+    REMOTE_FETCH_THROTTLE_MAX, Gauge,
+        "kafka_server_remotelogmanager_remote_fetch_throttle_time_max",
+        "Longest throttle time of downloads in the last minute, in milliseconds.";
+    REMOTE_LOOKUP_EXPIRES, Counter, "kafka_server_delayedremotelistoffsetsmetrics_expires_total",
+        "Offset lookups that have exceeded remote.list.offsets.request.timeout.ms.";
+    REMOTE_RETENTION_PERCENT, Gauge, "kafka_log_remote_remotelogmanager_retentionsizeinpercent",
+        "Size of a partition in both tiers, in percent of retention.bytes; 0 without a limit.";
+    LOCAL_RETENTION_PERCENT, Gauge, "kafka_log_remote_remotelogmanager_localretentionsizeinpercent",
+        "Local size of a partition, in percent of local.retention.bytes; 0 without a limit.";
     REMOTE_CACHE_BYTES, Gauge, "klamm_remote_cache_bytes",
         "The part of the cache of remote records that is in use.";
     SHARE_SESSIONS, Gauge, "kafka_server_sharesessioncache_sharesessionscount",

@@ -9,18 +9,19 @@ use protocol::ErrorCode;
 use protocol::generated::metadata::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
+use protocol::topic_names::REMOTE_LOG_METADATA;
 
 use super::config_operation::{append_to_list, subtract_from_list};
 use super::{ApiError, ConfigOperation, Controller, Outcome, check_record_count, check_topic_name};
 use crate::image::{
-    ConfigResource, NO_LEADER, NO_LEADER_CHANGE, PartitionRegistration, ResourceKind, TopicImage,
+    ConfigResource, NO_LEADER, NO_LEADER_CHANGE, PartitionRegistration, REMOTE_STORAGE_ENABLE,
+    ResourceKind, TopicImage, is_true,
 };
 use crate::record::VersionedRecord;
 
 pub(super) const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 /// Allows elections of replicas that are not in sync.
 pub const UNCLEAN_LEADER_ELECTION_ENABLE: &str = "unclean.leader.election.enable";
-const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
 const CORDONED_LOG_DIRS: &str = "cordoned.log.dirs";
 /// Leading zeros would otherwise make a valid id of any length, which each record repeats.
 const NODE_ID_SIZE_MAX: usize = 20;
@@ -225,8 +226,6 @@ impl Controller<'_> {
         resource: &ConfigResource,
         values: &BTreeMap<String, String>,
     ) -> Result<(), ApiError> {
-        let is_true =
-            |value: Option<&String>| value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
         let old = self.image().configs().of(resource).and_then(|it| it.get(REMOTE_STORAGE_ENABLE));
         let is_disabled = is_true(old) && !is_true(values.get(REMOTE_STORAGE_ENABLE));
         if is_disabled && !is_true(values.get("remote.log.delete.on.disable")) {
@@ -238,6 +237,21 @@ impl Controller<'_> {
                  disable remote storage and delete all remote data, please set \
                  `remote.storage.enable=false,remote.log.delete.on.disable=true`.",
             ));
+        }
+        Ok(())
+    }
+
+    /// Refuses to delete or repartition `__remote_log_metadata` while a topic is tiered: brokers
+    /// would no longer find its remote segments.
+    pub(super) fn check_remote_metadata_is_kept(&self, topic: &str) -> Result<(), ApiError> {
+        if topic == REMOTE_LOG_METADATA
+            && let Some(tiered) = self.image().configs().any_tiered_topic()
+        {
+            let message = format!(
+                "{topic} cannot be deleted or get more partitions while a topic is tiered, such \
+                 as {tiered}: its remote records would be lost."
+            );
+            return Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message));
         }
         Ok(())
     }

@@ -76,6 +76,7 @@ impl Controller<'_> {
         let topic = self.image().topics().by_name(&request.name).ok_or_else(unknown)?;
         let existing = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
         let additional = additional_count(request, existing)?;
+        self.check_remote_metadata_is_kept(&request.name)?;
         self.charge(usize::try_from(additional).unwrap_or(0))?;
         let first = topic.partitions.values().next();
         let replica_count = first.map_or(0, |partition| Reassignment::of(partition).target_count());

@@ -36,7 +36,10 @@ impl Controller<'_> {
         let mut outcome = Outcome::none(Vec::new());
         for (selector, found) in selectors.iter().zip(found) {
             let result = found.and_then(|(name, topic_id)| match counts[&topic_id] {
-                1 => self.charge_deletion(topic_id).map(|()| (name, topic_id)),
+                1 => {
+                    self.check_remote_metadata_is_kept(&name)?;
+                    self.charge_deletion(topic_id).map(|()| (name, topic_id))
+                }
                 _ => Err(duplicate(selector)),
             });
             if let Ok((_, topic_id)) = result {

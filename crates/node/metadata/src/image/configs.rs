@@ -24,6 +24,8 @@ impl ResourceKind {
     pub const GROUP: Self = Self(32);
 }
 
+pub(crate) const REMOTE_STORAGE_ENABLE: &str = "remote.storage.enable";
+
 /// The owner of a configuration.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub struct ConfigResource {
@@ -98,4 +100,16 @@ impl ConfigsImage {
     pub fn resources(&self) -> impl Iterator<Item = (&ConfigResource, &OrdMap<String, String>)> {
         self.resources.iter()
     }
+
+    /// The name of a topic with tiered storage.
+    pub fn any_tiered_topic(&self) -> Option<&str> {
+        let (topic, _) = self.resources().find(|(resource, values)| {
+            resource.kind == ResourceKind::TOPIC && is_true(values.get(REMOTE_STORAGE_ENABLE))
+        })?;
+        Some(&topic.name)
+    }
+}
+
+pub(crate) fn is_true(value: Option<&String>) -> bool {
+    value.is_some_and(|it| it.trim().eq_ignore_ascii_case("true"))
 }

@@ -29,6 +29,7 @@ pub use acls::{AclsImage, acl_record};
 pub use client_quotas::{ClientQuotasImage, QuotaEntity};
 pub use cluster::{BrokerRegistration, ClusterImage};
 pub use configs::{ConfigResource, ConfigsImage, ResourceKind};
+pub(crate) use configs::{REMOTE_STORAGE_ENABLE, is_true};
 pub use delegation_tokens::{DelegationTokensImage, token_lifetime_ms};
 pub use delta::{
     BrokerChange, FeatureChange, LocalReplica, LocalReplicaChanges, MetadataDelta, PartitionChange,

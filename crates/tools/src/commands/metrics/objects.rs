@@ -15,8 +15,8 @@ use crate::java_text::numbers;
 /// Values by object and attribute.
 pub(super) type Objects = BTreeMap<ObjectName, BTreeMap<String, String>>;
 
-/// Domain, type, and names of metrics; those of a type in lower case, and of [`QUOTAS`], are
-/// attributes.
+/// Domain, type, and names of metrics; those of a type in lower case, of [`QUOTAS`], and of the
+/// quotas of tiered storage are attributes.
 const NAMES: &[(&str, &str, &[&str])] = &[
     (
         "kafka.cluster",
@@ -92,7 +92,21 @@ const NAMES: &[(&str, &str, &[&str])] = &[
     ),
     ("kafka.log", "LogFlushStats", &["LogFlushRateAndTimeMs"]),
     ("kafka.log", "LogManager", &["LogDirectoryOffline", "OfflineLogDirectoryCount"]),
-    ("kafka.log.remote", "RemoteStorageThreadPool", &["RemoteLogReaderTaskQueueSize"]),
+    (
+        "kafka.log.remote",
+        "RemoteLogManager",
+        &[
+            "LocalRetentionSizeInPercent",
+            "RemoteLogManagerTasksAvgIdlePercent",
+            "RemoteLogReaderFetchRateAndTimeMs",
+            "RetentionSizeInPercent",
+        ],
+    ),
+    (
+        "kafka.log.remote",
+        "RemoteStorageThreadPool",
+        &["RemoteLogReaderAvgIdlePercent", "RemoteLogReaderTaskQueueSize"],
+    ),
     ("kafka.network", "RequestChannel", &["RequestQueueSize", "ResponseQueueSize"]),
     (
         "kafka.network",
@@ -162,6 +176,17 @@ const NAMES: &[(&str, &str, &[&str])] = &[
             "IncrementalFetchSessionEvictionsPerSec",
             "NumIncrementalFetchPartitionsCached",
             "NumIncrementalFetchSessions",
+        ],
+    ),
+    ("kafka.server", "DelayedRemoteListOffsetsMetrics", &["ExpiresPerSec"]),
+    (
+        "kafka.server",
+        "RemoteLogManager",
+        &[
+            "remote-copy-throttle-time-avg",
+            "remote-copy-throttle-time-max",
+            "remote-fetch-throttle-time-avg",
+            "remote-fetch-throttle-time-max",
         ],
     ),
     ("kafka.server", "FetcherLagMetrics", &["ConsumerLag"]),
@@ -416,6 +441,7 @@ fn names() -> BTreeMap<String, (ObjectName, String)> {
             let metric = metric.replace(['.', '-'], "_");
             let object = ObjectName::new(domain).with("type", *of_type);
             let has_attributes = QUOTAS.contains(of_type)
+                || name.starts_with("remote-")
                 || of_type.starts_with(|first: char| first.is_ascii_lowercase());
             let failures = metric.strip_suffix("rate").filter(|name| name.ends_with("failure"));
             let letters = (*name == "DeadLetterQueueRecordCount").then_some(metric.as_str());

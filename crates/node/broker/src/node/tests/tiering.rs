@@ -1,6 +1,8 @@
 //! Tiered storage in a cluster whose store is in memory.
 
+mod cache;
 mod kills;
+mod metadata_topic;
 
 use super::cluster::{CONTROLLER, Machines, SECOND, create_replicated};
 use super::replicated::away::{append_in_transaction, end_transaction};
@@ -12,12 +14,11 @@ use crate::testing::control_plane::pass;
 use metadata::image::ConfigResource;
 use objects::memory::Fate;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
-use protocol::generated::{FetchRequest, FetchResponse};
+use protocol::generated::{DeleteTopicsResponse, FetchRequest, FetchResponse};
 use protocol::ids::Offset;
 use protocol::records::{StoredBatches, TransactionResult};
 use protocol::wire::Records;
 use replica::Acks;
-use storage::disk::OpenMode;
 
 const KEYS: &str = "klamm.remote.storage.url=s3://bucket/p\noffsets.topic.replication.factor=1\n\
                     rlmm.config.remote.log.metadata.topic.num.partitions=2\n\
@@ -55,6 +56,14 @@ impl Cluster {
 
     async fn set(&self, name: &str, value: &str) {
         configure(self, ConfigResource::topic("t"), name, Some(value)).await;
+    }
+
+    async fn delete(&self, topic: &str) -> ErrorCode {
+        let topic_names = vec![topic.into()];
+        let request = DeleteTopicsRequest { topic_names, timeout_ms: 1_000, ..Default::default() };
+        let response = self.controller.context.controller.ask(&request, 5).await.unwrap();
+        let response: DeleteTopicsResponse<'_> = response.decode().unwrap();
+        response.responses[0].error_code
     }
 
     fn led(&self) -> Arc<crate::partitions::LocalPartition> {
@@ -373,17 +382,76 @@ async fn a_corrupt_segment_is_not_uploaded() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_first_segment_that_is_lost_before_its_upload_is_repaired_from_a_replica() {
+    let mut cluster = Cluster::tiered(3, 2, "", "1").await;
+    let (loser, isr) = cluster.registered();
+    append_in_transaction(&cluster.brokers[cluster.leader()], "aborted", 0).await;
+    cluster.fill(3).await;
+    cluster.machines.store.state().usual = Fate::Fails;
+    cluster.fill(1).await;
+    end_transaction(&cluster.brokers[cluster.leader()], TransactionResult::Abort, *b"END1").await;
+    cluster.fill(6).await;
+    // Only the first segment is copied, and the marker is in the second.
+    cluster.machines.store.state().next = [Fate::Succeeds; 3].into();
+    cluster.until_local_start(4).await;
+    let lose = async |cluster: &mut Cluster| {
+        let (disk, directory) = (cluster.machines.disk(loser), Path::new("/data/t-0"));
+        for file in disk.list(directory).await.unwrap() {
+            if file.name.starts_with(&format!("{:020}", 4)) {
+                disk.remove_file(&directory.join(file.name)).await.unwrap();
+            }
+        }
+    };
+    cluster.restart(loser, "", lose).await;
+    cluster.until_in_sync(&isr).await;
+    cluster.restart(cluster.registered().0, "", async |_| ()).await;
+    assert_eq!(cluster.registered().0, loser);
+
+    cluster.machines.store.state().usual = Fate::Succeeds;
+    cluster.until_local_start(11).await;
+    cluster.assert_readable(0..12).await;
+    assert_eq!(cluster.fetch(0).await.unwrap().1, [0]);
+    cluster.until_healthy().await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_metrics_show_the_quotas_the_pools_and_the_retention() {
+    let keys = "remote.log.manager.copy.max.bytes.per.second=300\nremote.log.reader.threads=4\n\
+                remote.list.offsets.request.timeout.ms=1000\nklamm.metrics.listener={address}:9404";
+    let cluster = Cluster::tiered(1, 1, keys, "1").await;
+    let metric = async |suffix: &str| -> f64 {
+        let metrics = cluster.brokers[0].telemetry.exposition().await;
+        let mut samples = metrics.lines().filter_map(|line| line.split_once(' '));
+        samples.find(|(name, _)| name.ends_with(suffix)).unwrap().1.parse().unwrap()
+    };
+    cluster.set("retention.bytes", "20000").await;
+    cluster.fill(10).await;
+    cluster.until_local_start(9).await;
+    assert!(metric("copy_throttle_time_max").await >= metric("copy_throttle_time_avg").await);
+    assert!(metric("copy_throttle_time_avg").await > 0.0);
+    assert_eq!(metric("fetch_throttle_time_max").await, 0.0);
+    assert_eq!(metric("_retentionsizeinpercent{topic=\"t\",partition=\"0\"}").await, 53.0);
+    cluster.assert_readable(8..9).await;
+    assert_eq!(metric("fetchrateandtimems_count").await, 1.0);
+
+    cluster.machines.store.state().usual = Fate::Hangs;
+    let query = OffsetQuery::Timestamp(NOON_MS);
+    let lookup = OffsetLookup { query, isolation: None, current_leader_epoch: None };
+    assert_eq!(cluster.led().look_up_offset(&lookup).await, Err(ErrorCode::REQUEST_TIMED_OUT));
+    assert_eq!(metric("listoffsetsmetrics_expires_total").await, 1.0);
+    assert_eq!(metric("readeravgidle_percent").await, 0.75);
+    assert_eq!(metric("tasksavgidle_percent").await, 1.0);
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
 async fn the_objects_of_a_deleted_topic_are_removed_although_its_leader_is_down() {
     let mut cluster = Cluster::tiered(3, 1, "", "0").await;
     cluster.fill(7).await;
     cluster.until_local_start(7).await;
     let delete = async |cluster: &mut Cluster| {
-        let request = DeleteTopicsRequest {
-            topic_names: vec!["t".into()],
-            timeout_ms: 1_000,
-            ..Default::default()
-        };
-        cluster.controller.context.controller.ask(&request, 5).await.unwrap();
+        assert_eq!(cluster.delete("t").await, ErrorCode::NONE);
         cluster.until("the store is empty", |it| it.object_count() == 0).await;
     };
     cluster.restart(cluster.registered().0, "", delete).await;
@@ -455,27 +523,5 @@ async fn a_log_that_has_lost_its_epochs_or_its_store_keeps_its_remote_records() 
     cluster.restart(1, "", remove).await;
     cluster.assert_readable(0..18).await;
     assert_eq!(cluster.led().log().leader_epochs().iter().count(), 4);
-    cluster.stop().await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn cached_files_have_unique_names_and_are_replaced_when_they_are_truncated() {
-    let directory = Path::new("/data/remote-log-index-cache");
-    let mut cluster = Cluster::tiered(1, 1, "", "0").await;
-    cluster.fill(3).await;
-    cluster.until_local_start(3).await;
-    let read = async |cluster: &Cluster| {
-        cluster.assert_readable(0..3).await;
-        directory.join(&cluster.machines.disk(1).list(directory).await.unwrap()[0].name)
-    };
-    let first = read(&cluster).await;
-    cluster.restart(1, "", async |_| ()).await;
-    let second = read(&cluster).await;
-    assert_ne!(first, second);
-
-    let file = cluster.machines.disk(1).open(&second, OpenMode::WriteOrCreatePrivate).await;
-    file.unwrap().set_size(0).await.unwrap();
-    assert_eq!(cluster.fetch(0).await, Err(ErrorCode::KAFKA_STORAGE_ERROR));
-    cluster.assert_readable(0..3).await;
     cluster.stop().await;
 }

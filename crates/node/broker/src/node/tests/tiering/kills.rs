@@ -43,6 +43,23 @@ async fn a_local_segment_is_repaired_from_the_tier_after_a_power_loss_at_any_ste
     check_each_step(Operation::LocalRepair, 1).await;
 }
 
+#[tokio::test(start_paused = true)]
+async fn the_objects_of_a_deleted_topic_are_removed_after_a_power_loss() {
+    for fate in [Fate::Hangs, Fate::FailsAfterEffect] {
+        let cluster = Box::pin(Operation::Deletion.prepare()).await;
+        let store = cluster.machines.store.clone();
+        store.state().next = [fate].into();
+        store.state().usual = Fate::Hangs;
+        assert_eq!(cluster.delete("t").await, ErrorCode::NONE);
+        cluster.until("the deletion has begun", |_| store.state().next.is_empty()).await;
+        pass(SECOND / 100).await;
+        let cluster = Box::pin(lose_power(cluster)).await;
+        cluster.until("the store is empty", |it| it.object_count() == 0).await;
+        cluster.until_healthy().await;
+        cluster.stop().await;
+    }
+}
+
 /// Cuts the power before and after the effect of each request, and when the operation is complete.
 async fn check_each_step(operation: Operation, request_count_min: usize) {
     for step in 0..STEP_COUNT_MAX {
@@ -70,6 +87,8 @@ async fn check(operation: Operation, step: usize, fate: Fate) -> bool {
     pass(SECOND / 100).await;
     let was_cut_off = is_cut_off();
     let cluster = Box::pin(lose_power(cluster)).await;
+    let leads = |it: &Cluster| replica(&it.brokers[0]).is_some_and(|it| it.is_leader());
+    cluster.until("the broker leads", leads).await;
 
     // An unfinished copy is left alone for ten rounds.
     pass(15 * SECOND).await;
@@ -150,10 +169,7 @@ async fn lose_power(cluster: Cluster) -> Cluster {
     let keys = format!("{KEYS}{SMALL_INDEXES}");
     let controller = machines.start(CONTROLLER, &keys).await.unwrap();
     let brokers = vec![machines.start(1, &keys).await.unwrap()];
-    let cluster = Cluster { machines, controller, brokers };
-    let leads = |it: &Cluster| replica(&it.brokers[0]).is_some_and(|it| it.is_leader());
-    cluster.until("the broker leads", leads).await;
-    cluster
+    Cluster { machines, controller, brokers }
 }
 
 /// Whether the store has one whole copy of each segment of these offsets, and nothing else.
