@@ -5,7 +5,7 @@ import time
 
 from confluent_kafka import KafkaError
 
-from store_proxy import BUSY, HANG, LOSE_RESPONSE, RESET, SILENCE
+from store_proxy import BUSY, EXPIRED, HANG, LOSE_RESPONSE, RESET, SILENCE
 from tiered_node import PATIENCE_SECONDS, Topic, base_offset, flipped
 from waiting import Failure, expect
 
@@ -43,7 +43,7 @@ def misconfigured(part):
 def outage(part):
     with part.s3_node() as node:
         local = Topic(node, "local", settings={"remote.storage.enable": "false"})
-        for fault in (BUSY, RESET, SILENCE):
+        for fault in (BUSY, EXPIRED, RESET, SILENCE):
             topic = Topic(node, fault)
             topic.produce(3)
             topic.wait_until_remote()
@@ -61,7 +61,8 @@ def outage(part):
                 print(f"{fault}: local records wait {sum(delays) / len(delays):.3f} s on average, {max(delays):.3f} s at most")
                 expect(f"local records are prompt: {delays}", statistics.median(delays) < LOCAL_SECONDS_MAX, True)
                 if fault != SILENCE:
-                    print(f"{fault}: {node.finding('Tiered storage fails', '503' if fault == BUSY else '')}")
+                    cause = {BUSY: "503", EXPIRED: "ExpiredToken"}.get(fault, "")
+                    print(f"{fault}: {node.finding('Tiered storage fails', cause)}")
                 expect("the first local segment", topic.local_segments()[0], first_local)
                 part.proxy.release()
                 topic.expect_records(consumer, range(topic.end))
@@ -77,12 +78,12 @@ def hang(part):
         topic = Topic(node, "hanging")
         topic.produce(3)
         topic.wait_until_remote()
-        faults = iter([HANG])
+        faults = iter([HANG, SILENCE])
         part.proxy.fault = lambda method, path: next(faults, None) if method == "GET" and path.endswith(".log") else None
         began = time.monotonic()
         topic.read_all()
-        expect("the hanging responses", part.proxy.count(HANG), 1)
-        print(f"a response that hangs delays its reader by {time.monotonic() - began:.0f} s")
+        expect("the hanging and the missing responses", (part.proxy.count(HANG), part.proxy.count(SILENCE)), (1, 1))
+        print(f"they delay the reader by {time.monotonic() - began:.0f} s")
 
 
 def lost_response(part):

@@ -7,6 +7,8 @@ from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 
 # Answers with 503, and forwards nothing.
 BUSY = "busy"
+# Answers as S3 does to expired credentials, and forwards nothing.
+EXPIRED = "expired"
 # Closes the connection, and forwards nothing.
 RESET = "reset"
 # Leaves the request unanswered until `release`, and then closes the connection.
@@ -15,6 +17,8 @@ SILENCE = "silence"
 HANG = "hang"
 # Forwards the request, and closes the connection without a response.
 LOSE_RESPONSE = "lose response"
+# The status and the code of each error.
+ERRORS = {BUSY: (503, "SlowDown"), EXPIRED: (400, "ExpiredToken")}
 
 
 class StoreProxy(ThreadingHTTPServer):
@@ -28,6 +32,8 @@ class StoreProxy(ThreadingHTTPServer):
         self.url = f"http://127.0.0.1:{self.server_port}"
         self.fault = lambda _method, _path: None
         self.requests, self.released = [], threading.Event()
+        # The server-side encryption that the requests for new objects have asked for.
+        self.encryptions = set()
 
     def __enter__(self):
         threading.Thread(target=self.serve_forever).start()
@@ -64,11 +70,13 @@ class Handler(BaseHTTPRequestHandler):
         body, released = self.rfile.read(size), proxy.released
         fault = proxy.fault(self.command, self.path) if len(body) == size else RESET
         proxy.requests.append((self.command, self.path, fault))
+        if self.path.endswith(("?uploads", "?uploads=")) or (self.command == "PUT" and "?" not in self.path):
+            proxy.encryptions.add(self.headers.get("x-amz-server-side-encryption"))
         released.wait(None if fault == SILENCE else proxy.delay_seconds)
-        self.close_connection = fault not in (None, BUSY)
-        if fault == BUSY:
-            error = b"<Error><Code>SlowDown</Code><Message>Please reduce your request rate.</Message></Error>"
-            self.respond(503, [], error)
+        self.close_connection = fault not in (None, *ERRORS)
+        if fault in ERRORS:
+            status, code = ERRORS[fault]
+            self.respond(status, [], f"<Error><Code>{code}</Code><Message>The request is refused.</Message></Error>".encode())
         elif fault not in (RESET, SILENCE):
             with closing(http.client.HTTPConnection("127.0.0.1", proxy.store_port)) as store:
                 # The signature covers the header Host, so that stays.

@@ -64,10 +64,11 @@ def expect_request(proxy, word):
 
 
 def s3(part):
-    settings = {"klamm.remote.storage.url": f"s3://{Seaweed.bucket}/{part.prefix}?endpoint={part.proxy.url}&region=x"}
+    settings = {"klamm.remote.storage.url": f"s3://{Seaweed.bucket}/{part.prefix}?endpoint={part.proxy.url}&region=x&sse=AES256"}
     variables = {"AWS_ACCESS_KEY_ID": Seaweed.access_key, "AWS_SECRET_ACCESS_KEY": Seaweed.secret_key}
     with part.node("node", settings, Seaweed.secret_key, **variables) as node:
         round_trip(node, part.objects, lambda _: expect_request(part.proxy, "partNumber=2"))
+    expect("the encryption of the objects", part.proxy.encryptions, {"AES256"})
 
 
 def azure(part):
