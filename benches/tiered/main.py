@@ -5,6 +5,7 @@ Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS. `kafka` selects
 """
 
 import json
+import mmap
 import os
 import shutil
 import subprocess
@@ -12,6 +13,7 @@ import sys
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
+from itertools import product
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/compat/tiering"))
@@ -29,18 +31,25 @@ READERS = 100
 WARM_UP_SECONDS = 1
 
 
+def settle(size: int) -> None:
+    """Empties the device's queue, and touches free memory for `size` bytes of page cache; see `touch_free_memory` of xtask."""
+    os.sync()
+    mmap.mmap(-1, 2 * size, flags=mmap.MAP_PRIVATE | mmap.MAP_POPULATE).close()
+
+
 def directory(setup: Setup) -> Figures:
     """Two topics of half the size warm the broker up."""
     with setup.on_directory() as node:
 
         def cycle(topic: str, records: int) -> Figures:
             node.fill(topic, records, segment_bytes=records * RECORD_BYTES // 8)
-            os.sync()
+            settle(records * RECORD_BYTES)
             node.reset_peak_memory()
             before = cpu_seconds([node.process])
             node.tier([topic])
             uploaded = cpu_seconds([node.process])
             count = node.first_local_offset(topic)
+            settle(count * RECORD_BYTES)
             read_s = node.read(topic, count)
             gigabytes = count * RECORD_BYTES / 1e9
             return {
@@ -86,7 +95,7 @@ def s3(setup: Setup) -> Figures:
             node.fill(topic, records, segment_bytes=records * RECORD_BYTES // 4)
             node.tier([topic])
             count, prefix = node.first_local_offset(topic), seaweed.names(f"{topic}-")[0].rpartition("/")[0]
-            os.sync()
+            settle(count * RECORD_BYTES)
             proxy.delay_seconds = DELAY_SECONDS
             proxy.requests.clear()
             seconds = rclone_cat(proxy.url, prefix) if setup.is_reference else node.read(topic, count)
@@ -106,7 +115,7 @@ def live(setup: Setup) -> Figures:
 
         def beside(work: Callable[[], object]) -> tuple[float, float]:
             """The p99, and the percentage of its time that `work` has taken."""
-            os.sync()
+            settle(READERS * records * RECORD_BYTES)
             written = node.local_bytes("live")
             options = ["--bootstrap", node.servers[1], "--topic", "live", "--seconds", seconds, "--warm-up", WARM_UP_SECONDS]
             with Process(setup.scratch, "latency", [LOAD, "latency", *options]) as load:
@@ -156,15 +165,16 @@ def live(setup: Setup) -> Figures:
 
 def idle(setup: Setup) -> Figures:
     """Each partition has a local record, and one more has remote segments. The scrubber's requests are listings."""
-    partitions = setup.records // 100
+    topics, partitions = [f"idle-{it}" for it in range(10)], max(setup.records // 1000, 1)
     with setup.on_s3() as (node, _, proxy):
         node.fill("copied", 4 * MIB // RECORD_BYTES, segment_bytes=MIB)
         node.tier(["copied"])
         proxy.requests.clear()
-        node.create_topic_with("idle", partitions, {"remote.storage.enable": "true"})
+        for topic in topics:
+            node.create_topic_with(topic, partitions, {"remote.storage.enable": "true"})
         with node.producer() as send:
-            for partition in range(partitions):
-                send("idle", b"x", partition=partition)
+            for topic, partition in product(topics, range(partitions)):
+                send(topic, b"x", partition=partition)
         time.sleep(setup.seconds)
         node.check()
         listings = sum("list-type=" in path for _, path, _ in proxy.requests)
