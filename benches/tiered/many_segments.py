@@ -50,7 +50,7 @@ def prepare(node: MeasuredNode, count: int) -> None:
     settings = {"remote.storage.enable": "true", "remote.log.copy.disable": "true", "segment.bytes": MIB}
     node.create_topic_with(TOPIC, PARTITIONS, settings)
     node.until("the metadata topic exists", lambda: METADATA_TOPIC in node.command("topics", "--list"))
-    described = node.command("topics", "--describe", "--topic", TOPIC)
+    described = str(node.until("the broker knows the topic", lambda: node.command("topics", "--describe", "--topic", TOPIC)))
     topic_id = base64.urlsafe_b64decode(re.findall(r"TopicId: (\S+)", described)[0] + "==")
     with node.producer() as send:
         for partition in range(PARTITIONS):
