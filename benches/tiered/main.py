@@ -115,7 +115,7 @@ def live(setup: Setup) -> Figures:
 
         def beside(work: Callable[[], object]) -> tuple[float, float]:
             """The p99, and the percentage of its time that `work` has taken."""
-            settle(READERS * records * RECORD_BYTES)
+            os.sync()
             written = node.local_bytes("live")
             options = ["--bootstrap", node.servers[1], "--topic", "live", "--seconds", seconds, "--warm-up", WARM_UP_SECONDS]
             with Process(setup.scratch, "latency", [LOAD, "latency", *options]) as load:
