@@ -10,7 +10,6 @@ use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStoreExt, PutPayload, WriteMultipart};
-use rustix::process::{getpriority_process, setpriority_process};
 use security::ConfigMap;
 use tokio::runtime::{Builder, Handle, Runtime};
 use tokio::sync::{OnceCell, mpsc};
@@ -19,6 +18,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use crate::aws::summarize;
 use crate::backends::Backend;
+use crate::platform::priority_lowering;
 use crate::{Store, StoreError, StoreFuture, Upload};
 
 const THREAD_COUNT_MAX: usize = 4;
@@ -57,11 +57,7 @@ fn runtime() -> Handle {
         let count = std::thread::available_parallelism().map_or(1, usize::from);
         let mut builder = Builder::new_multi_thread();
         builder.worker_threads(count.min(THREAD_COUNT_MAX)).thread_name("klamm-objects");
-        // Elsewhere the priority belongs to the whole process. A failure only costs latency.
-        if let (true, Ok(base)) = (cfg!(target_os = "linux"), getpriority_process(None)) {
-            builder.on_thread_start(move || _ = setpriority_process(None, base + NICENESS));
-        }
-        builder.enable_all().build().ok()
+        builder.on_thread_start(priority_lowering(NICENESS)).enable_all().build().ok()
     };
     RUNTIME.get_or_init(start).as_ref().map_or_else(Handle::current, |it| it.handle().clone())
 }

@@ -13,6 +13,7 @@ mod backends;
 mod client;
 pub mod http;
 pub mod memory;
+mod platform;
 
 use std::fmt::Debug;
 use std::ops::Range;
