@@ -144,18 +144,6 @@ impl RemotePartition {
         successors(Some(offset), next).last().unwrap_or(offset)
     }
 
-    /// The first of these offsets that was neither copied nor deleted, and the segment that ends
-    /// there, if any.
-    pub fn first_uncopied(
-        &self,
-        lineage: &Lineage,
-        offsets: Range<Offset>,
-    ) -> Option<(Offset, Option<Arc<RemoteSegment>>)> {
-        let first = self.intact_end(lineage, offsets.start.max(self.deleted_end));
-        let mut previous = self.links_at(lineage, first.plus(-1)).map(|link| link.segment);
-        (first < offsets.end).then(|| (first, previous.find(|it| it.offsets.end == first)))
-    }
-
     /// The epochs that the lineage lacks back to `log_start`, from the latest to the earliest.
     /// The later leader's epochs override a conflicting history.
     pub fn earlier_epochs(

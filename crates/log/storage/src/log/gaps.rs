@@ -1,8 +1,7 @@
 //! Gaps that missing segment files have left, from their discovery at a start to their repair.
 //!
 //! Invariants:
-//! - A gap follows a segment: an empty one takes the place of a missing first segment. A tiered log
-//!   gets it later, when it is known that remote storage lacks the records.
+//! - A gap follows a segment: an empty one takes the place of a missing first segment.
 //! - While another replica may have the missing records, no reader skips them, and the log is not
 //!   cleaned.
 
@@ -15,11 +14,10 @@ use protocol::mutant;
 
 use super::leftovers::{Listing, LogFile, end_of_file};
 use super::load::Loaded;
-use super::{Log, LogError, LogSlice, OpenOptions, files};
+use super::{Log, LogError, LogSlice, OpenOptions};
 use crate::checkpoint::{ListedSegment, ListedSegments};
 use crate::disk::{Disk, DiskError};
 use crate::names::{LogFileKind, LogFileStage};
-use crate::producer_state::{ProducerSnapshot, save_snapshot};
 use crate::segment::Segment;
 
 impl LogSlice {
@@ -39,48 +37,6 @@ impl Log {
         self.lock().gaps_under_repair.retain(|end| !ends.contains(end));
     }
 
-    /// The offsets of the first segments of a tiered log that its inventory had listed, and that
-    /// were gone when it was opened. Usually local retention has removed them meanwhile.
-    pub fn vanished(&self) -> Range<Offset> {
-        self.vanished.clone()
-    }
-
-    /// Makes the vanished offsets from `offset` on a gap under repair, with the `producers` at
-    /// that offset. Does nothing if the first segment has changed since the log was opened.
-    ///
-    /// # Errors
-    /// When the disk fails.
-    pub async fn open_first_gap(
-        &self,
-        offset: Offset,
-        producers: Option<ProducerSnapshot>,
-        now_ms: i64,
-    ) -> Result<(), LogError> {
-        let _flushing = self.flushing.lock().await;
-        let _writer = self.lock_writer().await?;
-        if self.first_base_offset() != self.vanished.end || !self.vanished.contains(&offset) {
-            return Ok(());
-        }
-        let (disk, directory, config) = (self.disk.as_ref(), self.directory(), self.config());
-        let failed = |error| self.disk_failed(error);
-        // The repair needs them to find the aborts of transactions that began in remote records.
-        if let Some(producers) = producers {
-            save_snapshot(disk, &directory, offset, &producers.to_bytes()).await.map_err(failed)?;
-            self.lock().snapshots.offsets.insert(offset);
-            self.sync_directory().await?;
-        }
-        let empty = files::create_segment(disk, &directory, offset, &config, now_ms).await;
-        let empty = empty.map_err(failed)?;
-        empty.seal(disk, &directory).await.map_err(failed)?;
-        empty.sync().await.map_err(|error| self.sync_failed(error))?;
-        self.sync_directory().await?;
-        let mut state = self.lock();
-        let segments = [&[empty], &*state.segments].concat();
-        state.replace_segments(segments);
-        state.gaps_under_repair.insert(self.vanished.end);
-        Ok(())
-    }
-
     pub(crate) fn has_gap_under_repair(&self) -> bool {
         let state = self.lock();
         state.gaps_under_repair.last().is_some_and(|end| *end > state.log_start_offset)
@@ -88,7 +44,7 @@ impl Log {
 
     /// Whether no segment had this offset when the log was opened.
     pub(super) fn was_missing(&self, offset: Offset) -> bool {
-        self.missing.iter().chain([&self.vanished]).any(|missing| missing.contains(&offset))
+        self.missing.iter().any(|missing| missing.contains(&offset))
     }
 
     /// The entries for the inventory of segments.
@@ -164,13 +120,10 @@ impl Listing {
         options.log_start_offset = options.log_start_offset.min(listed.log_start_offset);
         self.epochs = listed.epochs;
         self.covered = listed.sealed.iter().map(|segment| segment.covered).collect();
-        if let Some(&first) = self.base_offsets.first()
+        // The inventory of a tiered log may be older than the removal of its first segments.
+        if let Some(&first) = self.base_offsets.first().filter(|_| options.config.tier.is_none())
             && listed.log_start_offset.max(listed.first_base_offset) < first
         {
-            if options.config.tier.is_some() {
-                self.vanished = Some(listed.first_base_offset..first);
-                return;
-            }
             self.base_offsets.insert(0, listed.first_base_offset);
             // The later segments need no new transaction indexes, and are not to be cut off.
             self.offset_indexes.insert(listed.first_base_offset);

@@ -8,7 +8,6 @@
 //! - An index without its records goes.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
 use std::path::Path;
 
 use protocol::ids::{LeaderEpoch, Offset};
@@ -49,8 +48,6 @@ pub(super) struct Listing {
     pub(super) epoch_marker: Option<EpochMarker>,
     /// Offsets of the segments in the inventory whose files were not found.
     pub(super) covered: BTreeSet<Offset>,
-    /// See [`super::Log::vanished`].
-    pub(super) vanished: Option<Range<Offset>>,
     /// The recent leader epochs according to the inventory, by their start offsets.
     pub(super) epochs: BTreeMap<Offset, LeaderEpoch>,
     /// The checksums of the transaction indexes according to the inventory.

@@ -123,7 +123,6 @@ pub struct Log {
     retired: AtomicBool,
     lost: Option<Lost>,
     missing: Vec<Range<Offset>>,
-    vanished: Range<Offset>,
     misplaced_start: Option<MisplacedStart>,
     damaged: Vec<Damaged>,
     malformed_epochs: Option<CheckpointError>,

@@ -139,6 +139,8 @@ impl Log {
             for Expired { segment, .. } in expired.iter().filter(|expired| expired.by_age) {
                 has_changed |= match segment.confirm_largest().await {
                     Ok(has_changed) => has_changed,
+                    // The same segments would be listed again.
+                    Err(_) if self.lock().is_starting_over => return Ok(Vec::new()),
                     // It was truncated away meanwhile.
                     Err(_) if !self.has_segment(segment) => true,
                     Err(error) => match self.read_failed(segment, error.into()) {

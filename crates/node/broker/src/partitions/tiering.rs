@@ -10,8 +10,7 @@ use net::file_slice::FileSlice;
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use protocol::sync::lock;
-use storage::log::{LogPlace, ReadRequest, TierState, TimestampOffset};
-use storage::producer_state::ProducerSnapshot;
+use storage::log::{ReadRequest, TierState, TimestampOffset};
 use storage::transaction_index::AbortedTransaction;
 use tracing::info;
 
@@ -159,23 +158,6 @@ impl LocalPartition {
             info!(partition, log_start_offset, "expired remote segments");
             self.on_moved();
         }
-        Ok(())
-    }
-
-    /// Requests the repair of the vanished records from `offset` on; see [`Log::open_first_gap`].
-    ///
-    /// # Errors
-    /// When the log directory has failed.
-    ///
-    /// [`Log::open_first_gap`]: storage::log::Log::open_first_gap
-    pub(crate) async fn repair_start(
-        &self,
-        offset: Offset,
-        producers: Option<ProducerSnapshot>,
-    ) -> Result<(), ErrorCode> {
-        let opened = self.log().open_first_gap(offset, producers, self.shared.wall_ms()).await;
-        opened.map_err(|error| self.on_log_error(&error))?;
-        self.suspect_damage(LogPlace::Segment(offset));
         Ok(())
     }
 

@@ -60,27 +60,6 @@ impl RemoteLog {
         scrubbed.map(|()| false)
     }
 
-    /// Has the first local segments repaired from other replicas, if they have vanished before
-    /// their upload. The leader would otherwise upload the later ones, and leave a gap.
-    pub(super) async fn check_local_start(
-        &self,
-        partition: &LocalPartition,
-    ) -> Result<(), TierError> {
-        let (log, vanished) = (partition.log(), partition.log().vanished());
-        let offsets = vanished.start.max(log.log_start_offset())..vanished.end;
-        if offsets.is_empty() {
-            return Ok(());
-        }
-        let lost = self.with_segments(partition, |it, lineage| it.first_uncopied(lineage, offsets));
-        let Some((offset, previous)) = lost? else { return Ok(()) };
-        let mut producers = None;
-        if let Some(segment) = previous {
-            let source = Source { name: name_of(partition), segment };
-            producers = Some(self.unless_ended(self.fetch_index(&source)).await??.producers);
-        }
-        partition.repair_start(offset, producers).await.map_err(|_| TierError::Interrupted)
-    }
-
     /// Downloads the indexes of a segment and one piece, the last by default. Returns any damage.
     pub(super) async fn verify(
         &self,

@@ -30,8 +30,6 @@ const GRACE_INTERVAL_COUNT: u64 = 10;
 #[derive(Default)]
 pub(super) struct TieredPartition {
     is_busy: AtomicBool,
-    /// Whether [`RemoteLog::check_local_start`] has succeeded.
-    is_start_checked: AtomicBool,
     /// The time before which its active segment is not rolled for local retention.
     next_roll_ms: AtomicU64,
     status: Mutex<Status>,
@@ -128,11 +126,6 @@ impl RemoteLog {
         partition: &Arc<LocalPartition>,
         tiered: &Arc<TieredPartition>,
     ) {
-        if !tiered.is_start_checked.load(Ordering::Relaxed) {
-            // The next round tries again.
-            let Ok(()) = Box::pin(self.check_local_start(partition)).await else { return };
-            tiered.is_start_checked.store(true, Ordering::Relaxed);
-        }
         let mut failure_count = 0;
         while !*self.end.borrow() && self.release_local_segments(partition, tiered).await.is_ok() {
             if !partition.is_leader() {

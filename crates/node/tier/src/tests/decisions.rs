@@ -58,19 +58,6 @@ fn only_the_records_of_the_logs_own_history_are_found() {
 }
 
 #[test]
-fn vanished_offsets_are_uncopied_unless_a_segment_or_a_deletion_explains_them() {
-    let (mut partition, log) =
-        (partition([segment(1, 0..10, &[(0, 0)])]), log(&[(0, 0)], &[20, 40]));
-    let first = |it: &RemotePartition, end| {
-        let found = it.first_uncopied(&log.lineage, Offset(5)..Offset(end));
-        found.map(|(offset, previous)| (offset.0, previous.is_some()))
-    };
-    assert_eq!([10, 20].map(|end| first(&partition, end)), [None, Some((10, true))]);
-    partition.put(RemoteSegment { state: DeleteStarted, ..segment(1, 0..10, &[(0, 0)]) });
-    assert_eq!([10, 20].map(|end| first(&partition, end)), [None, Some((10, false))]);
-}
-
-#[test]
 fn an_ended_history_is_deleted_once_the_log_has_expired() {
     let (partition, mut log) = diverged();
     (log.retention.ms, log.log_start) = (Some(5), Offset(15));

@@ -382,40 +382,6 @@ async fn a_corrupt_segment_is_not_uploaded() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_first_segment_that_is_lost_before_its_upload_is_repaired_from_a_replica() {
-    let mut cluster = Cluster::tiered(3, 2, "", "1").await;
-    let (loser, isr) = cluster.registered();
-    append_in_transaction(&cluster.brokers[cluster.leader()], "aborted", 0).await;
-    cluster.fill(3).await;
-    cluster.machines.store.state().usual = Fate::Fails;
-    cluster.fill(1).await;
-    end_transaction(&cluster.brokers[cluster.leader()], TransactionResult::Abort, *b"END1").await;
-    cluster.fill(6).await;
-    // Only the first segment is copied, and the marker is in the second.
-    cluster.machines.store.state().next = [Fate::Succeeds; 3].into();
-    cluster.until_local_start(4).await;
-    let lose = async |cluster: &mut Cluster| {
-        let (disk, directory) = (cluster.machines.disk(loser), Path::new("/data/t-0"));
-        for file in disk.list(directory).await.unwrap() {
-            if file.name.starts_with(&format!("{:020}", 4)) {
-                disk.remove_file(&directory.join(file.name)).await.unwrap();
-            }
-        }
-    };
-    cluster.restart(loser, "", lose).await;
-    cluster.until_in_sync(&isr).await;
-    cluster.restart(cluster.registered().0, "", async |_| ()).await;
-    assert_eq!(cluster.registered().0, loser);
-
-    cluster.machines.store.state().usual = Fate::Succeeds;
-    cluster.until_local_start(11).await;
-    cluster.assert_readable(0..12).await;
-    assert_eq!(cluster.fetch(0).await.unwrap().1, [0]);
-    cluster.until_healthy().await;
-    cluster.stop().await;
-}
-
-#[tokio::test(start_paused = true)]
 async fn the_metrics_show_the_quotas_the_pools_and_the_retention() {
     let keys = "remote.log.manager.copy.max.bytes.per.second=300\nremote.log.reader.threads=4\n\
                 remote.list.offsets.request.timeout.ms=1000\nklamm.metrics.listener={address}:9404";
