@@ -59,6 +59,8 @@ const SCHEMA_SEEDS: [(&str, &[u8]); 3] = [
 const CORPUS: &str = "fuzz/corpus";
 /// Longer samples would slow every run down and show nothing more.
 const SEED_BYTES_MAX: usize = 4096;
+/// A shorter run is not worth the optimized build, which takes a quarter of an hour on two cores.
+const OPTIMIZED_SECONDS_MIN: u32 = 60;
 
 /// Writes the seeds of `target` and runs it for some seconds.
 pub(crate) fn run(root: &Path, target: &str, seconds: &str) -> Result<()> {
@@ -76,7 +78,11 @@ pub(crate) fn run(root: &Path, target: &str, seconds: &str) -> Result<()> {
 
 fn fuzz(root: &Path, target: &str, seconds: u32) -> Result<()> {
     let mut command = Command::new("rustup");
-    command.args(["run", "nightly", "cargo", "fuzz", "run", target, "--"]);
+    command.args(["run", "nightly", "cargo", "fuzz", "run", target]);
+    if seconds < OPTIMIZED_SECONDS_MIN {
+        command.arg("--dev");
+    }
+    command.arg("--");
     command.arg(format!("-max_total_time={seconds}"));
     command.arg("-max_len=65536");
     // Ours name the stable toolchain and the target folder of the workspace.

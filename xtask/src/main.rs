@@ -40,7 +40,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   ci --full                the same, then the checks for macOS and of the libraries' API
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
-  rotation [--slice N] [--seconds N] [--list]
+  rotation [--slice N] [--seconds N] [--background FILE] [--list]
                            run the checks of .ci/checks.txt that this commit gets
   soak [--list | COMMAND]  run the checks that fit no slice, or one of them
   codegen [--check]        write the generated code from the message definitions

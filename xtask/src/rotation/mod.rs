@@ -7,15 +7,17 @@ mod deadline;
 pub(crate) mod plan;
 pub(crate) mod table;
 
+use std::cell::Cell;
 use std::env;
 use std::fs;
 use std::path::Path;
 use std::process::{Command, Stdio};
-use std::time::Instant;
+use std::thread::sleep;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
 
-use self::deadline::Deadline;
+use self::deadline::{Admission, Deadline};
 use self::table::{Check, SLICES_MAX, Schedule};
 use crate::{stages, workspace};
 
@@ -24,17 +26,22 @@ const RECENT_SECONDS: u64 = 12 * 60 * 60;
 /// The exit code of `.ci/install` for a need that this machine cannot meet.
 const UNAVAILABLE: i32 = 77;
 
-/// `rotation [--slice N] [--seconds N] [--list]`
+/// `rotation [--slice N] [--seconds N] [--background FILE] [--list]`. The file exists until the
+/// background work has ended.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let commit = git(root, &["rev-parse", "HEAD"])?;
     let commit = commit.get(..8).and_then(|digits| u32::from_str_radix(digits, 16).ok());
     let commit = commit.context("read the commit id")?;
     let (mut slice, mut is_listing) = (plan::slice_of(commit), false);
-    let mut deadline = Deadline::NONE;
+    let (mut deadline, mut background) = (Deadline::NONE, None);
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
             "--list" => is_listing = true,
+            "--background" => {
+                background =
+                    Some(Path::new(arguments.next().context("--background takes a file")?));
+            }
             "--seconds" => {
                 let seconds = arguments.next().and_then(|number| number.parse().ok());
                 deadline = Deadline::after(seconds.context("--seconds takes a number")?);
@@ -44,7 +51,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
                 let number = number.filter(|number| (1..=SLICES_MAX).contains(number));
                 slice = number.with_context(|| format!("--slice takes 1 to {SLICES_MAX}"))?;
             }
-            _ => bail!("usage: cargo xtask rotation [--slice N] [--seconds N] [--list]"),
+            _ => bail!("read option `{argument}`: `cargo xtask` lists those of `rotation`"),
         }
     }
 
@@ -62,7 +69,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     }
     // The linters of `.ci/run` hold Cargo's lock while the checks run.
     workspace::built(root, "klamm")?;
-    run_checks(root, &plan.selected, true, deadline)
+    run_checks(root, &plan.selected, true, deadline, background)
 }
 
 /// `soak [--list | COMMAND]`
@@ -77,7 +84,7 @@ pub(crate) fn soak(root: &Path, arguments: &[String]) -> Result<()> {
     }
     selected.retain(|check| wanted.is_empty() || check.command == wanted);
     ensure!(!selected.is_empty(), "find soak test `{wanted}`: see `cargo xtask soak --list`");
-    run_checks(root, &selected, false, Deadline::NONE)
+    run_checks(root, &selected, false, Deadline::NONE, None)
 }
 
 fn read_table(root: &Path) -> Result<String> {
@@ -109,7 +116,8 @@ fn run_checks(
     root: &Path,
     checks: &[&Check<'_>],
     is_built: bool,
-    mut deadline: Deadline,
+    deadline: Deadline,
+    background: Option<&Path>,
 ) -> Result<()> {
     let start = Instant::now();
     let mut available = Vec::new();
@@ -121,20 +129,47 @@ fn run_checks(
     }
     // A build may have replaced this program, so `current_exe` may name a deleted file.
     let xtask = env::args_os().next().context("find this program")?;
-    let work = |command: &str| {
-        let mut check = Command::new(&xtask);
-        check.args(command.split(' ')).envs(is_built.then_some((workspace::IS_BUILT, "true")));
-        workspace::run(&mut check)
+    let deadline = Cell::new(deadline);
+    let work = |check: &Check<'_>, admission| {
+        let (mut command, began) = (Command::new(&xtask), Instant::now());
+        if let Admission::Limited { seconds, .. } = admission {
+            command = Command::new("timeout");
+            command.args(["--signal=KILL", &seconds.to_string()]).arg(&xtask);
+        }
+        command.args(check.command.split(' ')).stdin(Stdio::null());
+        let status = command.envs(is_built.then_some((workspace::IS_BUILT, "true"))).status();
+        let status = status.context("start the check")?;
+        let taken = began.elapsed().as_secs();
+        deadline.update(|it| it.after_check(check, taken));
+        match admission {
+            Admission::Limited { seconds, hangs } if taken >= seconds && !status.success() => {
+                ensure!(!hangs, "it hangs");
+                skip(check);
+            }
+            _ => ensure!(status.success(), "{status}"),
+        }
+        Ok(())
+    };
+    let admit = |check| loop {
+        let has_background = background.is_some_and(Path::exists);
+        match deadline.get().admit(check, start.elapsed().as_secs(), has_background) {
+            Admission::Wait => sleep(Duration::from_secs(1)),
+            admission => return admission,
+        }
     };
     // Lazy, so that each check is admitted when the previous one has ended.
-    let admitted = available.into_iter().filter(|check| {
-        let is_admitted = deadline.admit(check, start.elapsed().as_secs());
-        if !is_admitted {
-            println!("skipped: {}: it would not end in time on this machine", check.command);
+    let admitted = available.into_iter().filter_map(|check| match admit(check) {
+        Admission::Skip => {
+            skip(check);
+            None
         }
-        is_admitted
+        admission => Some((check.command, move || work(check, admission))),
     });
-    stages::run_named(admitted.map(|check| (check.command, move || work(check.command))))
+    stages::run_named(admitted)
+}
+
+fn skip(check: &Check<'_>) {
+    println!("skipped: {}: it does not end in time on this machine", check.command);
 }
 
 /// Returns the reason if this machine cannot meet one of the needs.

@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, bail};
 
 pub(crate) const PATH: &str = ".ci/checks.txt";
-pub(super) const SLICES_MAX: usize = 10;
+pub(super) const SLICES_MAX: usize = 11;
 
 /// When a check runs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
