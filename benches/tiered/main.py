@@ -144,14 +144,13 @@ def live(setup: Setup) -> Figures:
         node.read(topics[0], 1)
         before_ms, _ = beside(lambda: None)
         uploads_ms, uploads_percent = beside(lambda: node.tier(topics))
-        readers_ms, readers_percent = beside(read_all)
-        after_ms, _ = beside(lambda: None)
-        # One pass follows the other, over the local segments and over the remote ones.
-        node.stop_and_change({"klamm.scrub.interval.ms": 1000})
-        node.process.start()
-        node.until("the node has started", lambda: node.command("get-offsets", "--topic", "live"))
+        # One pass follows the other. This precedes the readers: a start removes their cached gigabyte, which stalls a virtual machine.
+        node.restart_with({"klamm.scrub.interval.ms": 1000})
         scrubbing_ms, _ = beside(lambda: None)
         node.until("a pass has ended", lambda: "scrubbed log directory" in node.log())
+        node.restart_with({"klamm.scrub.interval.ms": 0})
+        after_ms, _ = beside(lambda: None)
+        readers_ms, readers_percent = beside(read_all)
     alone_ms = (before_ms + after_ms) / 2
     return {
         "p99_ms": alone_ms,

@@ -59,6 +59,11 @@ class MeasuredNode(TieredNode):
         self.settings |= settings
         write_properties(self.config_file(1), self.properties(1) | {"log.dirs": self.data})
 
+    def restart_with(self, settings: Settings) -> None:
+        self.stop_and_change(settings)
+        self.process.start()
+        self.until("the node has started", lambda: self.command("get-offsets"))
+
     def create_topic_with(self, topic: str, partitions: int, settings: Settings) -> None:
         configs = {"retention.ms": -1, "file.delete.delay.ms": 0} | settings
         options = ["--partitions", partitions, *(word for key, value in configs.items() for word in ("--config", f"{key}={value}"))]
