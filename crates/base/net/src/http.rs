@@ -251,7 +251,8 @@ impl Session {
         let reading = async move {
             let (head, mut body) = timeout(read_timeout, responding).await??.into_parts();
             let announced = hyper::body::Body::size_hint(&body).lower();
-            let mut bytes = Vec::with_capacity(announced.min(RESERVED_BYTES_MAX) as usize);
+            let reserved = bytes_max.min(announced.min(RESERVED_BYTES_MAX) as usize);
+            let mut bytes = Vec::with_capacity(reserved);
             while let Some(frame) = timeout(read_timeout, body.frame()).await? {
                 let data = frame?.into_data().unwrap_or_default();
                 if bytes.len() + data.len() > bytes_max {
