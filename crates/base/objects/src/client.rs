@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use net::clock::wall_ms;
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStoreExt, PutPayload, WriteMultipart};
 use security::ConfigMap;
@@ -19,7 +20,7 @@ use tokio_util::task::AbortOnDropHandle;
 use crate::aws::summarize;
 use crate::backends::Backend;
 use crate::platform::priority_lowering;
-use crate::{Store, StoreError, StoreFuture, Upload};
+use crate::{Listed, Listing, Store, StoreError, StoreFuture, Upload};
 
 const THREAD_COUNT_MAX: usize = 4;
 /// On a saturated processor, transfers still get a quarter of the time.
@@ -86,11 +87,17 @@ impl Store for Client {
         run(async move { shared.delete(&keys).await })
     }
 
-    fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>> {
+    fn list(&self, folder: String) -> StoreFuture<'_, Listing> {
         let shared = Arc::clone(&self.0);
         run(async move {
             let listing = shared.backend().await?.store.list(Some(&path(&folder)?));
-            listing.map_ok(|it| (it.location.into(), it.size)).try_collect().await.map_err(failed)
+            let now_ms = wall_ms();
+            let listing = listing.map_ok(|it| {
+                let age_ms = (now_ms - it.last_modified.timestamp_millis()).try_into().unwrap_or(0);
+                (it.location.into(), Listed { size: it.size, age_ms })
+            });
+            let listing = listing.try_collect().await.map_err(failed)?;
+            shared.backend().await.map(|_| listing)
         })
     }
 
@@ -256,7 +263,12 @@ mod tests {
             aborted.write(vec![byte; 1 << 20]).await.unwrap();
         }
         whole.finish().await.unwrap();
-        assert_eq!(store.list("a".into()).await, Ok(vec![("a/whole".into(), 12 << 20)]));
+        let file = std::fs::File::open(root.join("a/whole")).unwrap();
+        file.set_modified(std::time::UNIX_EPOCH).unwrap();
+        let before_ms = wall_ms().unsigned_abs();
+        let listing = store.list("a".into()).await.unwrap();
+        assert_eq!(Vec::from_iter(listing.keys()), ["a/whole"]);
+        assert!(listing["a/whole"].size == 12 << 20 && listing["a/whole"].age_ms >= before_ms);
         let get = |start: u64| store.get("a/whole".into(), Some(start..start + 2));
         assert_eq!(get((9 << 20) - 1).await, Ok(vec![8, 9]));
         assert_eq!((get((12 << 20) - 1).await, get(12 << 20).await), (Ok(vec![11]), Ok(vec![])));

@@ -15,6 +15,7 @@ pub mod http;
 pub mod memory;
 mod platform;
 
+use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::ops::Range;
 
@@ -24,6 +25,16 @@ use tokio::runtime::Handle;
 pub use client::open;
 
 pub type StoreFuture<'a, T> = BoxFuture<'a, Result<T, StoreError>>;
+
+/// Some objects by their keys.
+pub type Listing = BTreeMap<String, Listed>;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Listed {
+    pub size: u64,
+    /// The time since its upload.
+    pub age_ms: u64,
+}
 
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum StoreError {
@@ -46,8 +57,8 @@ pub trait Store: Debug + Send + Sync {
     /// Deletes those of these objects that exist.
     fn delete(&self, keys: Vec<String>) -> StoreFuture<'_, ()>;
 
-    /// The keys and sizes of the objects below a folder.
-    fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>>;
+    /// The objects below a folder.
+    fn list(&self, folder: String) -> StoreFuture<'_, Listing>;
 
     /// The runtime for work on the bytes of transfers, such as their verification.
     fn runtime(&self) -> Handle {

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use protocol::sync::lock;
 
-use crate::{Store, StoreError, StoreFuture, Upload};
+use crate::{Listed, Listing, Store, StoreError, StoreFuture, Upload};
 
 /// Clones share their state.
 #[derive(Debug, Clone, Default)]
@@ -16,6 +16,8 @@ pub struct MemoryStore(Arc<Mutex<State>>);
 #[derive(Debug, Default)]
 pub struct State {
     pub objects: BTreeMap<String, Vec<u8>>,
+    /// The age that a listing reports for every object.
+    pub age_ms: u64,
     pub request_count: u64,
     /// The time that each request takes.
     pub delay: Duration,
@@ -90,11 +92,12 @@ impl Store for MemoryStore {
         })
     }
 
-    fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>> {
+    fn list(&self, folder: String) -> StoreFuture<'_, Listing> {
         self.request(move |state| {
             let prefix = folder + "/";
             let objects = state.objects.iter().filter(|(key, _)| key.starts_with(&prefix));
-            Ok(objects.map(|(key, object)| (key.clone(), object.len() as u64)).collect())
+            let listed = |object: &[u8]| Listed { size: object.len() as u64, age_ms: state.age_ms };
+            Ok(objects.map(|(key, object)| (key.clone(), listed(object))).collect())
         })
     }
 }

@@ -9,6 +9,8 @@
 //!   and its records are corrupt. It keeps its log, and fetches again only when it is no longer
 //!   impaired. Otherwise it would rejoin the ISR at once and block the next write.
 //!
+//! A leader also abdicates if only its successor can upload some records. It rejoins at once.
+//!
 //! Invariants:
 //! - A leader abdicates only if `min.insync.replicas` other ISR members can lead, and one at least.
 //!   After a long stall one is enough, because the leader serves no reads either.
@@ -33,9 +35,9 @@ use crate::{
 pub struct Candidacy {
     integrity: LogIntegrity,
     is_corrupt: bool,
-    /// The leader epoch in which a coordinator found corrupt records. Its state may lack them even
-    /// after a repair, so the leader still abdicates, and the next coordinator loads the log again.
-    corrupt_epoch: Option<LeaderEpoch>,
+    /// The leader epoch in which the replica abdicates even if it is not impaired. A coordinator
+    /// that found corrupt records may lack them after a repair, and the next one loads them again.
+    handover_epoch: Option<LeaderEpoch>,
     commit_limit: Option<Offset>,
     has_asked_operator: bool,
 }
@@ -74,7 +76,7 @@ impl Candidacy {
         Self {
             integrity,
             is_corrupt: false,
-            corrupt_epoch: None,
+            handover_epoch: None,
             commit_limit: None,
             has_asked_operator: false,
         }
@@ -111,7 +113,12 @@ impl Candidacy {
     /// other one can. There are no effects if it has to stay the leader.
     pub fn on_corruption(&mut self, context: &CandidacyContext<'_>) -> Vec<CandidacyEffect> {
         self.is_corrupt = true;
-        self.corrupt_epoch = Some(context.partition.leader_epoch());
+        self.hand_over(context)
+    }
+
+    /// Ends the present leadership as soon as the ISR allows it.
+    pub fn hand_over(&mut self, context: &CandidacyContext<'_>) -> Vec<CandidacyEffect> {
+        self.handover_epoch = Some(context.partition.leader_epoch());
         self.abdicate(context).then_some(CandidacyEffect::ReportLost).into_iter().collect()
     }
 
@@ -173,7 +180,7 @@ impl Candidacy {
         let CandidacyContext { partition, registration, .. } = context;
         let is_stalled = context.disk_stall != DiskStall::None;
         let is_stale = registration.leadership == Leadership::Local
-            && self.corrupt_epoch == Some(partition.leader_epoch());
+            && self.handover_epoch == Some(partition.leader_epoch());
         protocol::mutant!(coordinators_keep_their_state_after_a_repair: is_stale = false);
         let is_impaired = is_stale || self.is_impaired(context.is_disk_full || is_stalled);
         if !is_impaired || !registration.has_directories {

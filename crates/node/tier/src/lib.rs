@@ -13,6 +13,7 @@
 #![forbid(unsafe_code)]
 #![allow(missing_docs, reason = "a comment that repeats a name and its type says nothing")]
 
+mod foreign;
 mod layout;
 mod lineage;
 mod metadata;
@@ -23,13 +24,16 @@ mod segment;
 mod snapshot;
 #[cfg(test)]
 mod tests;
+mod uncopied;
 
+pub use foreign::{FOREIGN_AGE_MS_MAX, foreign_segment};
 pub use layout::{AivenLayout, ChunkEncoder, Chunks, Compression, CustomField, Indexes, Layout};
 pub use lineage::Lineage;
 pub use metadata::{Position, RemoteMetadata, metadata_partition};
 pub use partition::{Damage, Link, RemotePartition};
 pub use retention::{Limits, LocalLog, LocalSegment};
 pub use segment::{PartitionName, RemoteSegment, SegmentState};
+pub use uncopied::{Holder, OtherReplica, Probe};
 
 /// An object, record or file that does not have its format.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]

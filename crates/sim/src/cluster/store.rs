@@ -4,7 +4,7 @@
 //! may still take effect.
 
 use objects::memory::MemoryStore;
-use objects::{Store, StoreFuture, Upload};
+use objects::{Listing, Store, StoreFuture, Upload};
 use std::future::pending;
 use std::ops::Range;
 use std::sync::Arc;
@@ -34,7 +34,7 @@ impl Store for LiveStore {
         unless_dead(Arc::clone(&self.is_dead), self.store.delete(keys))
     }
 
-    fn list(&self, folder: String) -> StoreFuture<'_, Vec<(String, u64)>> {
+    fn list(&self, folder: String) -> StoreFuture<'_, Listing> {
         unless_dead(Arc::clone(&self.is_dead), self.store.list(folder))
     }
 }

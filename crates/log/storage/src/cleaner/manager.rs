@@ -170,7 +170,7 @@ impl LogCleaner {
             if !is_wanted
                 || !self.is_free(&partition)
                 || log.is_copied()
-                || log.has_gap_under_repair()
+                || log.first_gap().is_some()
             {
                 continue;
             }

@@ -2,8 +2,8 @@
 //!
 //! Invariants:
 //! - A gap follows a segment: an empty one takes the place of a missing first segment.
-//! - While another replica may have the missing records, no reader skips them, and the log is not
-//!   cleaned.
+//! - While another replica may have the missing records, no reader skips them or misses an abort
+//!   marker among them, and the log is not cleaned.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -11,6 +11,7 @@ use std::path::Path;
 
 use protocol::ids::Offset;
 use protocol::mutant;
+use protocol::records::StoredBatches;
 
 use super::leftovers::{Listing, LogFile, end_of_file};
 use super::load::Loaded;
@@ -25,7 +26,8 @@ impl LogSlice {
     /// When the read has skipped a gap that was under repair at that time.
     pub fn check_no_gap(&self) -> Result<(), LogError> {
         mutant!(readers_skip_repairable_gaps { return Ok(()) });
-        self.skipped_gap.map_or(Ok(()), |end| Err(LogError::Missing { end }))
+        let skipped = self.next_gap.filter(|end| *end <= self.segment_base_offset);
+        skipped.map_or(Ok(()), |end| Err(LogError::Missing { end }))
     }
 }
 
@@ -37,9 +39,23 @@ impl Log {
         self.lock().gaps_under_repair.retain(|end| !ends.contains(end));
     }
 
-    pub(crate) fn has_gap_under_repair(&self) -> bool {
+    /// The end of the first gap under repair among the local segments.
+    pub fn first_gap(&self) -> Option<Offset> {
         let state = self.lock();
-        state.gaps_under_repair.last().is_some_and(|end| *end > state.log_start_offset)
+        state.gaps_under_repair.range(state.local_start_offset().next()..).next().copied()
+    }
+
+    /// # Errors
+    /// When a slice has transactional batches, and a later gap under repair may have their abort
+    /// marker, or when the disk fails.
+    pub async fn check_aborts_are_known(&self, slice: &LogSlice) -> Result<(), LogError> {
+        let Some(end) = slice.next_gap else { return Ok(()) };
+        let bytes = self.read_slice(slice).await?;
+        let mut batches = StoredBatches::new(&bytes, 0).map_while(Result::ok);
+        match batches.any(|batch| batch.header().attributes.is_transactional()) {
+            true => Err(LogError::Missing { end }),
+            false => Ok(()),
+        }
     }
 
     /// Whether no segment had this offset when the log was opened.

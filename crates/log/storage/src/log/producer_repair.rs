@@ -108,6 +108,10 @@ impl<'a> ProducerRepair<'a> {
         let view = self.view;
         if self.next.is_some() && new.base_offset() > view.segment.base_offset() {
             self.replay_segment(&view.segment, pace).await?;
+            // The marker of an open transaction may be lost, and a later one would be taken for it.
+            if self.passes_gaps && self.replay.producers.open_transactions().is_empty() {
+                self.replay.producers.advance_to(new.base_offset());
+            }
             self.continue_at(new.base_offset());
         }
         if self.next.is_some() {

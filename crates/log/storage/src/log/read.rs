@@ -67,8 +67,8 @@ pub struct LogSlice {
     pub continues_elsewhere: bool,
     /// Whether it starts with one of the last few batches that were appended.
     pub is_recent: bool,
-    /// The end of a gap under repair between the fetch offset and the slice.
-    pub(super) skipped_gap: Option<Offset>,
+    /// The end of the first gap under repair after the fetch offset.
+    pub(super) next_gap: Option<Offset>,
     /// The log when it was read: which transactions are aborted is to be told for these bytes, also
     /// when a cleaning has replaced them since.
     pub(super) segments: Segments,
@@ -236,7 +236,7 @@ impl Log {
             first_batch_size,
             continues_elsewhere: next.is_some_and(|next| next.base_offset() < readable_end),
             is_recent: snapshot.start.is_some(),
-            skipped_gap: snapshot.next_gap.filter(|end| *end <= segment.base_offset()),
+            next_gap: snapshot.next_gap,
             segments: snapshot.segments.clone(),
         }))
     }

@@ -28,7 +28,7 @@ use crate::segment::{
 /// Intact batches for a damaged range.
 #[derive(Debug, Clone)]
 pub struct Replacement {
-    /// A range of the [`DamagedSegment`].
+    /// A range of the [`DamagedSegment`]. Of missing offsets, it may omit the first ones.
     pub range: DamagedRange,
     /// Whole batches within its offsets.
     pub batches: Vec<u8>,
@@ -111,7 +111,7 @@ impl SegmentRepair<'_> {
         log.flush(log.log_end_offset(), now_ms).await?;
         log.check_unchanged(view)?;
         let missing = self.damaged.missing();
-        let base_offset = missing.map_or(base_offset, |missing| missing.offsets.start);
+        let base_offset = missing.map_or(base_offset, |_| replacements[0].range.offsets.start);
         let written = async {
             let segment = log.create_cleaned(base_offset, old.progress().appended_ms).await?;
             self.write_segment(&segment, replacements, pace).await?;

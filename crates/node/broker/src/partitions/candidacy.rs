@@ -84,6 +84,13 @@ impl LocalPartition {
         })
     }
 
+    /// See [`Candidacy::hand_over`].
+    pub(crate) fn hand_over(&self) {
+        if let Some(registration) = self.registration() {
+            self.with_candidacy(&registration, Candidacy::hand_over);
+        }
+    }
+
     /// Called when a segment has nothing left to repair. Lets readers pass it, and a replica that
     /// has abdicated because of corrupt records replicate and lead again.
     pub(super) fn on_repaired(&self, segment: Offset) {

@@ -82,7 +82,7 @@ pub(crate) use moves::start_mover;
 pub(crate) use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub(crate) use produce_window::Room;
 pub(crate) use read::{Found, PartitionRead, ReadLimits};
-pub(crate) use scrubbing::start_scrubbing;
+pub(crate) use scrubbing::{has_record, start_scrubbing};
 pub(crate) use shared::{IsrProposal, PartitionParts, PartitionSettings};
 pub(crate) use tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};
 pub(crate) use upkeep::{UpkeepReport, UpkeepSettings, start_upkeep};

@@ -143,11 +143,21 @@ impl LocalPartition {
                 Ok(None)
             }
             OffsetQuery::Timestamp(timestamp) => {
+                let gap = self.repairable_gap();
                 let found = self.log().offset_for_timestamp(timestamp).await;
+                let found = found.and_then(|found| match gap {
+                    Some(end) if found.is_none_or(|found| found.offset >= end) => {
+                        Err(LogError::Missing { end })
+                    }
+                    _ => Ok(found),
+                });
                 self.by_timestamp(lookup, found)
             }
             OffsetQuery::MaxTimestamp => {
-                let found = self.log().max_timestamp().await;
+                let found = match self.repairable_gap() {
+                    Some(end) => Err(LogError::Missing { end }),
+                    None => self.log().max_timestamp().await,
+                };
                 self.by_timestamp(lookup, found)
             }
         }

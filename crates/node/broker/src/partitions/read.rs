@@ -165,6 +165,10 @@ impl LocalPartition {
                 self.note_read(fetch_offset, &slice, client.is_some_and(|it| !it.is_repair));
                 if self.is_repairable() && client.is_none_or(|client| !client.is_repair) {
                     slice.check_no_gap().map_err(|error| self.on_log_error(&error))?;
+                    if aborted.is_some() {
+                        let checked = Box::pin(self.log().check_aborts_are_known(&slice)).await;
+                        checked.map_err(|error| self.on_log_error(&error))?;
+                    }
                 }
                 if let Some(aborted) = &mut aborted {
                     let end = bounds.last_stable_offset;

@@ -40,18 +40,24 @@ impl RemoteLog {
             let obsolete = segments.obsolete(&log).take(DELETED_COUNT_MAX).cloned();
             (Vec::from_iter(obsolete), Vec::from_iter(abandoned.take(DELETED_COUNT_MAX)))
         })?;
+        if obsolete.is_empty() && abandoned.is_empty() {
+            return Ok(false);
+        }
+        let name = name_of(partition);
+        let may_delete = self.may_delete(&name, false).await?;
         // The plan holds only if this broker has led all along.
         if !partition.is_leader() || partition.leader_epoch() != epoch {
             return Err(TierError::Interrupted);
         }
-        let name = name_of(partition);
         for (segment, is_only_copy) in abandoned {
             if !is_only_copy || !self.finish_if_complete(&name, &segment).await? {
                 obsolete.push(segment);
             }
         }
-        self.delete(&name, &obsolete).await?;
-        Ok(!obsolete.is_empty())
+        if obsolete.is_empty() || !may_delete {
+            return Ok(false);
+        }
+        self.delete(&name, &obsolete).await.map(|()| true)
     }
 
     /// Deletes the objects of some segments, between the records that say so.

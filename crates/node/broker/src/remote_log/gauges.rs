@@ -91,12 +91,16 @@ impl RemoteLog {
         usage.ok()
     }
 
-    fn samples(&self, partition: &LocalPartition) -> [(&'static Family, u64); 16] {
+    fn samples(
+        &self,
+        partition: &LocalPartition,
+        usage: Option<&Usage>,
+    ) -> [(&'static Family, u64); 16] {
         let counters = &self.tiered(partition).counters;
         let [copy, fetch, delete, follow] =
             [Operation::Copy, Operation::Fetch, Operation::Delete, Operation::Follow]
                 .map(|it| counters.of(it));
-        let usage = self.usage(partition).map(|it| [it.remote, it.copy_lag, it.delete_lag]);
+        let usage = usage.map(|it| [it.remote, it.copy_lag, it.delete_lag]);
         let [remote, copy_lag, delete_lag] = usage.unwrap_or_default();
         [
             (&families::REMOTE_COPY_REQUESTS, copy[0]),
@@ -119,9 +123,13 @@ impl RemoteLog {
     }
 
     /// The sizes of a led partition, as percentages of its limits.
-    fn collect_retention(&self, partition: &LocalPartition, exposition: &mut Exposition) {
+    fn collect_retention(
+        partition: &LocalPartition,
+        usage: Option<&Usage>,
+        exposition: &mut Exposition,
+    ) {
         let (log, config) = (partition.log(), partition.log().config());
-        let (Some(usage), Some(tier)) = (self.usage(partition), config.tier) else { return };
+        let (Some(usage), Some(tier)) = (usage, config.tier) else { return };
         let index = partition.id().partition.to_string();
         let labels = [("topic", partition.topic_partition().topic.as_str()), ("partition", &index)];
         for (family, size, limit) in [
@@ -165,8 +173,9 @@ impl GaugeSource for RemoteLog {
     fn collect(&self, exposition: &mut Exposition) {
         let mut topics = BTreeMap::<TopicName, [_; 16]>::new();
         for partition in self.tiered_partitions() {
-            self.collect_retention(&partition, exposition);
-            let samples = self.samples(&partition);
+            let usage = self.usage(&partition);
+            Self::collect_retention(&partition, usage.as_ref(), exposition);
+            let samples = self.samples(&partition, usage.as_ref());
             let topic = partition.topic_partition().topic.clone();
             let sums = topics.entry(topic).or_insert(samples.map(|(family, _)| (family, 0)));
             sums.iter_mut().zip(samples).for_each(|((_, sum), (_, value))| *sum += value);

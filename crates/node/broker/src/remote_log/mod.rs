@@ -4,7 +4,9 @@
 //! |---|---|
 //! | `metadata_topic`, `replay` | write and follow `__remote_log_metadata` |
 //! | `upkeep` | runs `copying`, `expiration` and `scrubbing` for each partition |
+//! | `uncopied` | abdicates if only another replica can upload some records |
 //! | `orphans` | deletes the segments of deleted topics |
+//! | `foreign` | suspends deletions while another cluster uses the same objects |
 //! | `reading`, `following` | serve consumers and new followers from `downloads` |
 //! | `downloads`, `cache`, `cached_piece` | download, verify and keep indexes and records |
 //! | `limits` | bound the concurrency and the rate of transfers |
@@ -22,6 +24,7 @@ mod copying;
 mod downloads;
 mod expiration;
 mod following;
+mod foreign;
 mod gauges;
 mod limits;
 mod metadata_topic;
@@ -31,6 +34,7 @@ mod reading;
 mod replay;
 mod scrubbing;
 mod status;
+mod uncopied;
 mod upkeep;
 
 use std::collections::BTreeMap;
@@ -62,6 +66,7 @@ use crate::partitions::{
 };
 use crate::signal::Signal;
 use downloads::Downloads;
+use foreign::Inspections;
 use limits::{Pool, Quota};
 use metadata_topic::MetadataTopic;
 pub(crate) use missing_store::report_missing_store;
@@ -90,6 +95,7 @@ pub(crate) struct RemoteLog {
     topic: MetadataTopic,
     downloads: Downloads,
     tiered: Mutex<BTreeMap<TopicIdPartition, Arc<TieredPartition>>>,
+    inspections: Inspections,
     copiers: Pool,
     deleters: Pool,
     copy_quota: Quota,
@@ -126,6 +132,7 @@ impl RemoteLog {
             local,
             downloads: Downloads::default(),
             tiered: Mutex::default(),
+            inspections: Inspections::default(),
             copiers: Pool::default(),
             deleters: Pool::default(),
             copy_quota: Quota::default(),

@@ -98,7 +98,9 @@ impl RemoteLog {
     ) -> Result<(), TierError> {
         let mut deleted_count = 0;
         for segments in segments.chunks(DELETED_COUNT_MAX) {
-            if !self.is_orphaned(&name, &self.parts.metadata.current().image) {
+            if !self.may_delete(&name, true).await?
+                || !self.is_orphaned(&name, &self.parts.metadata.current().image)
+            {
                 break;
             }
             let mut left = segments.to_vec();

@@ -176,6 +176,7 @@ impl RemoteLog {
         piece: &CachedPiece,
         offsets: Range<Offset>,
     ) -> Result<Vec<AbortedTransaction>, Unavailable> {
+        let has_local_gap = partition.repairable_gap().is_some();
         // Before the remote ones, so that a segment which leaves the disk meanwhile is not missed.
         let mut found = partition.log().aborted_transactions(offsets.start, offsets.end);
         mutant!(remote_reads_use_only_local_aborts { return Ok(found) });
@@ -185,9 +186,14 @@ impl RemoteLog {
             Some(index) => searches.swap_remove(index),
             None => AbortSearch { next: offsets.start, offsets, epoch, found: Vec::new() },
         };
-        if let Err(unavailable) = self.continue_search(partition, &mut search) {
-            searches.push(search);
-            return Err(unavailable);
+        match self.continue_search(partition, &mut search) {
+            // The marker may be in a local segment that is missing.
+            Ok(TransactionSearch::Continues) if has_local_gap => return Err(RETRY),
+            Ok(_) => {}
+            Err(unavailable) => {
+                searches.push(search);
+                return Err(unavailable);
+            }
         }
         found.append(&mut search.found);
         found.sort_unstable_by_key(|transaction| transaction.last_offset);
@@ -199,7 +205,7 @@ impl RemoteLog {
         self: &Arc<Self>,
         partition: &LocalPartition,
         AbortSearch { offsets, next, found, .. }: &mut AbortSearch,
-    ) -> Result<(), Unavailable> {
+    ) -> Result<TransactionSearch, Unavailable> {
         let local_start = partition.log().local_start_offset();
         // A local index that was rebuilt may lack a transaction that began in remote records.
         while *next < local_start
@@ -215,10 +221,10 @@ impl RemoteLog {
             let is_whole = *next == place.source.segment.offsets.end;
             let is_any_open = index.first_open_offset.is_some_and(|it| it < offsets.end);
             if is_whole && (search == TransactionSearch::Complete || !is_any_open) {
-                break;
+                return Ok(TransactionSearch::Complete);
             }
         }
-        Ok(())
+        Ok(TransactionSearch::Continues)
     }
 
     fn read_ahead_of(self: &Arc<Self>, place: &Place<'_>, number: usize, count: usize) {

@@ -4,7 +4,6 @@
 //! A damaged segment does not count as tiered, so `copying` uploads its records again while they
 //! are local, and `expiration` then deletes it. Objects that no record explains are only reported.
 
-use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::sync::lock;
@@ -101,23 +100,18 @@ impl RemoteLog {
         tiered: &TieredPartition,
     ) -> Result<(), TierError> {
         let (name, layout) = (name_of(partition), self.layout());
-        let all =
-            || self.topic.with(partition, |segments| Vec::from_iter(segments.segments().cloned()));
-        let before = all()?;
-        let listing = self.request(self.parts.store.list(layout.folder(&name))).await?;
-        let listing = BTreeMap::from_iter(listing);
-        let known = BTreeSet::from_iter(before.iter().chain(&all()?).map(|segment| segment.id));
-        let unknown = listing
-            .keys()
-            .filter(|key| Layout::segment_id(key).is_none_or(|id| !known.contains(&id)));
-        tiered.status().unknown = unknown.clone().next().map(|key| (key.clone(), unknown.count()));
+        let before =
+            self.topic.with(partition, |segments| Vec::from_iter(segments.segments().cloned()))?;
+        let folder = self.list_folder(&name).await?;
+        let (listing, unknown) = (&folder.objects, folder.unexplained());
+        tiered.status().unknown = unknown.first().map(|(key, _)| (key.to_string(), unknown.len()));
 
         let is_compressed =
             matches!(layout, Layout::Aiven(it) if it.compression != tier::Compression::Never);
         for segment in before.into_iter().filter(|it| it.state == SegmentState::CopyFinished) {
-            let size = listing.get(&layout.log_key(&name, &segment));
+            let size = listing.get(&layout.log_key(&name, &segment)).map(|listed| listed.size);
             let is_listed = size
-                .is_some_and(|size| *size == segment.size || is_compressed && *size > 0)
+                .is_some_and(|size| size == segment.size || is_compressed && size > 0)
                 && layout.index_keys(&name, &segment).iter().all(|key| listing.contains_key(key));
             let source = Source { name: name.clone(), segment };
             // Custom metadata may name another folder.

@@ -8,7 +8,7 @@ use protocol::ids::Offset;
 use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use storage::directories::TopicIdPartition;
-use tier::{Layout, PartitionName};
+use tier::{Holder, Layout, PartitionName};
 use tracing::{info, warn};
 
 use super::gauges::Operation;
@@ -31,8 +31,10 @@ pub(super) const CHECK: &str = "remote-storage";
 pub(super) struct Status {
     /// The last error of each operation that has not succeeded since.
     failures: BTreeMap<Operation, String>,
-    /// An offset for which a reader has found no segment.
+    /// An offset for which no segment was found.
     pub(super) gap: Option<Offset>,
+    /// The replica that may have the offsets before the local log, if they are not remote.
+    pub(super) holder: Option<Holder>,
     /// The first object that no record explains, and their number.
     pub(super) unknown: Option<(String, usize)>,
 }
@@ -95,6 +97,7 @@ impl RemoteLog {
             findings.extend(self.topic_finding().filter(|_| !partitions.is_empty()).or(loading));
             findings
                 .extend(self.outage_finding(&partitions, probe_error.clone(), &mut outage).await);
+            findings.extend(self.foreign_finding());
             let next = findings.into_iter().map(|it| self.parts.environment.findings.raise(it));
             drop(std::mem::replace(&mut raised, next.collect()));
 
@@ -220,14 +223,8 @@ impl RemoteLog {
                 gap.start,
                 gap.end.plus(-1)
             );
-            finding(
-                true,
-                message,
-                format!(
-                    "Check whether {REMOTE_LOG_METADATA} has lost records. {}",
-                    last_resort(gap.end)
-                ),
-            )
+            let remedy = gap_remedy(tiered.status().holder);
+            finding(true, message, format!("{remedy} {}", last_resort(gap.end)))
         });
         let damaged = damaged.map(|(segment, reason, count)| {
             let is_lost =
@@ -324,6 +321,20 @@ impl RemoteLog {
 
 fn label(partition: &LocalPartition) -> (String, i32) {
     (partition.topic_partition().topic.to_string(), partition.id().partition)
+}
+
+fn gap_remedy(holder: Option<Holder>) -> String {
+    match holder {
+        Some(Holder::Successor(broker) | Holder::Electable(broker)) => format!(
+            "Broker {broker} has records among them, and uploads wait until it leads: make it the \
+             first replica, and run a preferred election."
+        ),
+        Some(Holder::Awaited(broker)) => format!(
+            "Broker {broker} may have records among them, and uploads wait for it. Start it. If \
+             that does not help, save its segment files and remove its replica."
+        ),
+        None => format!("Check whether segment files or {REMOTE_LOG_METADATA} have lost records."),
+    }
 }
 
 /// The next step if the records below `end` cannot be restored.

@@ -136,7 +136,10 @@ impl RemoteLog {
             let steps = [
                 Box::pin(self.expire(partition, tiered)).await,
                 Box::pin(self.scrub(partition, tiered)).await,
-                Box::pin(self.copy_next(partition, tiered)).await,
+                match Box::pin(self.check_uncopied_gap(partition, tiered)).await {
+                    Ok(true) => Box::pin(self.copy_next(partition, tiered)).await,
+                    held => held,
+                },
             ];
             let has_failed =
                 |it: &Result<_, _>| matches!(it, Err(TierError::Failed(_) | TierError::Damaged(_)));

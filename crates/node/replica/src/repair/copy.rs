@@ -39,12 +39,14 @@ pub struct RangeCopy {
     log_start_offset: Offset,
     gaps: Gaps,
     batches: Vec<u8>,
+    /// The lowest offset at which a replica continues after a refused gap.
+    after_gap: Option<Offset>,
 }
 
 impl RangeCopy {
     /// An empty copy. Offsets below `log_start_offset` are not needed.
     pub const fn new(offsets: Range<Offset>, log_start_offset: Offset, gaps: Gaps) -> Self {
-        Self { room: offsets, log_start_offset, gaps, batches: Vec::new() }
+        Self { room: offsets, log_start_offset, gaps, batches: Vec::new(), after_gap: None }
     }
 
     /// Takes the usable batches at the start of a response to a fetch at [`Self::next_offset`].
@@ -64,6 +66,7 @@ impl RangeCopy {
             let header = batch.header();
             let (base_offset, end) = (Offset(header.base_offset), Offset(header.next_offset()));
             if self.gaps == Gaps::Refused && (base_offset > needed || header.has_gaps()) {
+                self.after_gap = Some(self.after_gap.map_or(base_offset, |it| it.min(base_offset)));
                 return Err(CopyRefusal::Gap(needed));
             }
             if base_offset >= self.room.end {
@@ -131,6 +134,12 @@ impl RangeCopy {
     /// The offset to fetch; none if the copy is complete.
     pub fn next_offset(&self) -> Option<Offset> {
         Some(self.room.start.max(self.log_start_offset)).filter(|next| *next < self.room.end)
+    }
+
+    /// The first later offset of the range that a replica has, if a gap has left the copy empty.
+    pub fn offset_after_gap(&self) -> Option<Offset> {
+        let later = self.next_offset()?.next()..self.room.end;
+        self.after_gap.filter(|offset| self.batches.is_empty() && later.contains(offset))
     }
 
     /// The batches so far.

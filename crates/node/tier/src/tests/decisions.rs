@@ -1,10 +1,12 @@
 //! Look-ups, retention and the replay.
 
+use protocol::ErrorCode;
 use protocol::wire::Writer;
 
 use super::*;
 use crate::SegmentState::{CopyFinished, CopyStarted, DeleteFinished, DeleteStarted};
 use crate::{Damage, Limits, Lineage, LocalLog, LocalSegment, RemoteMetadata, RemotePartition};
+use crate::{FOREIGN_AGE_MS_MAX, Holder, OtherReplica, foreign_segment};
 
 fn partition(segments: impl IntoIterator<Item = RemoteSegment>) -> RemotePartition {
     let mut partition = RemotePartition::new(name());
@@ -154,4 +156,58 @@ fn the_replay_ignores_repeated_and_stale_records_and_survives_a_snapshot() {
         snapshot[20] ^= 1;
         assert!(RemoteMetadata::from_snapshot(&snapshot).is_err());
     }
+}
+
+#[test]
+fn only_a_gap_that_no_upload_has_passed_is_uncopied() {
+    let gap = |segments: &[Range<i64>], local_start| {
+        let segments =
+            (1..).zip(segments).map(|(id, it)| segment(id, it.clone(), &[(0, it.start)]));
+        let gap = partition(segments).uncopied_gap(&log(&[(0, 0)], &[local_start, 40]));
+        gap.map(|gap| gap.start.0..gap.end.0)
+    };
+    assert_eq!([0, 20].map(|start| gap(&[], start)), [None, Some(0..20)]);
+    assert_eq!([5, 10, 20].map(|start| gap(&[0..5, 5..10], start)), [None, None, Some(10..20)]);
+    assert_eq!(gap(&[0..10, 20..30], 20), None);
+}
+
+#[test]
+fn lost_records_are_given_up_only_if_every_replica_lacks_them() {
+    let (gap, beyond) = (Err(ErrorCode::KAFKA_STORAGE_ERROR), Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+    let broker = BrokerId(2);
+    let lacking = OtherReplica {
+        broker: BrokerId(1),
+        is_in_sync: true,
+        first: gap,
+        last: gap,
+        is_serving: true,
+    };
+    for (is_in_sync, first, last, expected) in [
+        (true, gap, gap, None),
+        (false, beyond, beyond, None),
+        (true, gap, Ok(true), Some(Holder::Successor(broker))),
+        (false, Ok(true), Ok(true), Some(Holder::Awaited(broker))),
+        (false, Ok(true), beyond, Some(Holder::Awaited(broker))),
+        (true, Ok(false), Ok(false), Some(Holder::Awaited(broker))),
+        (true, gap, Err(ErrorCode::NETWORK_EXCEPTION), Some(Holder::Awaited(broker))),
+    ] {
+        let other = OtherReplica { broker, is_in_sync, first, last, ..lacking };
+        assert_eq!(Holder::among(&[other, lacking]), expected, "{other:?}");
+    }
+    let (other, last) = (OtherReplica { broker, ..lacking }, Ok(true));
+    let second = |other| Holder::among(&[lacking, other]);
+    assert_eq!(second(OtherReplica { last, ..other }), Some(Holder::Electable(broker)));
+    assert_eq!(second(OtherReplica { is_serving: false, ..other }), Some(Holder::Awaited(broker)));
+}
+
+#[test]
+fn a_foreign_segment_is_recent_and_has_several_objects() {
+    let key = |id, suffix| format!("t/0/{id:020}-{}.{suffix}", Uuid::from_u128(id));
+    let keys = [key(1, "indexes"), key(1, "log"), key(2, "log"), "t/0/a".into(), "t/0/b".into()];
+    let found = |first: usize, age_ms| {
+        let objects = Vec::from_iter(keys[first..].iter().map(|key| (key.as_str(), age_ms)));
+        foreign_segment(&objects).map(|(id, _)| id)
+    };
+    assert_eq!(found(0, 1), Some(Uuid::from_u128(1)));
+    assert_eq!([found(0, FOREIGN_AGE_MS_MAX), found(1, 1)], [None, None]);
 }

@@ -66,7 +66,7 @@ impl Cluster {
         cluster
     }
 
-    async fn elect_preferred(&self) {
+    pub(super) async fn elect_preferred(&self) {
         let request =
             ElectLeadersRequest { election_type: 0, topic_partitions: None, timeout_ms: 1000 };
         self.controller.context.controller.ask(&request, 2).await.unwrap();

@@ -1,6 +1,7 @@
 //! Damaged segments on the three replicas of a partition.
 
 use super::cluster::{SECOND, address};
+use super::replicated::away::{append_in_transaction, end_transaction};
 use super::replicated::{Cluster, append, append_to, configure, replica};
 use super::*;
 use crate::findings::Finding;
@@ -11,7 +12,7 @@ use metadata::image::ConfigResource;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::Offset;
-use protocol::records::StoredBatches;
+use protocol::records::{StoredBatches, TransactionResult};
 use protocol::wire::Records;
 use replica::Acks;
 use storage::checkpoint::{self, ScrubCheckpoint};
@@ -379,20 +380,63 @@ async fn a_leader_that_could_not_abdicate_before_a_repair_does_so_afterwards() {
 
 #[tokio::test(start_paused = true)]
 async fn missing_segments_are_restored_as_far_as_another_replica_has_them() {
+    check_restored([1..4, 3..4, 2..4], 3).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn missing_segments_are_restored_after_one_that_no_replica_has() {
+    check_restored([1..4, 1..2, 1..3], 1).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_abort_after_a_lost_commit_marker_does_not_hide_the_committed_records() {
+    let mut cluster = Cluster::start("").await;
+    for (sequence, result) in (0..).zip([TransactionResult::Commit, TransactionResult::Abort]) {
+        append_in_transaction(&cluster.brokers[cluster.leader()], "k", sequence).await;
+        roll_all(&cluster).await;
+        end_transaction(&cluster.brokers[cluster.leader()], result, *b"END1").await;
+        roll_all(&cluster).await;
+    }
+    fill(&cluster, 1, 10).await;
+    restart_without(&mut cluster, [1..4, 1..2, 1..2]).await;
+    for node in &cluster.brokers {
+        assert_eq!(replica(node).unwrap().log().aborted_transactions(Offset(0), Offset(1)), []);
+    }
+    assert!(findings(&cluster.brokers[0])[0].message.contains("missing records at offsets 1 to 3"));
+    cluster.stop().await;
+}
+
+async fn roll_all(cluster: &Cluster) {
+    for node in &cluster.brokers {
+        replica(node).unwrap().log().roll(NOON_MS).await.unwrap();
+    }
+}
+
+/// The brokers lose these segments of one batch each, and all of them that at offset `lost`.
+async fn check_restored(missing: [std::ops::Range<i32>; 3], lost: usize) {
     let mut cluster = Cluster::start("").await;
     for _ in 0..5 {
         fill(&cluster, 1, 10).await;
-        for node in &cluster.brokers {
-            replica(node).unwrap().log().roll(NOON_MS).await.unwrap();
-        }
+        roll_all(&cluster).await;
     }
     let mut expected = consume(&cluster, 5).await;
     let batch = expected.len() / 5;
-    expected.drain(3 * batch..4 * batch);
+    expected.drain(lost * batch..(lost + 1) * batch);
+    restart_without(&mut cluster, missing).await;
+    assert_eq!(consume(&cluster, 5).await, expected);
+    for node in &cluster.brokers {
+        assert_eq!(replica(node).unwrap().log().size_bytes(), expected.len() as u64);
+        assert_eq!(findings(node), []);
+    }
+    cluster.stop().await;
+}
+
+/// Starts the brokers one by one without these segment files, and waits for the repairs.
+async fn restart_without(cluster: &mut Cluster, missing: [std::ops::Range<i32>; 3]) {
     while let Some(node) = cluster.brokers.pop() {
         node.stop().await;
     }
-    for (id, offsets) in [(1, 1..4), (2, 3..4), (3, 2..4)] {
+    for (id, offsets) in (1..).zip(missing) {
         for offset in offsets {
             let path = format!("/data/t-0/{offset:020}.log");
             cluster.machines.disk(id).remove_file(Path::new(&path)).await.unwrap();
@@ -406,10 +450,4 @@ async fn missing_segments_are_restored_as_far_as_another_replica_has_them() {
         }
     }
     pass(60 * SECOND).await;
-    assert_eq!(consume(&cluster, 5).await, expected);
-    for node in &cluster.brokers {
-        assert_eq!(replica(node).unwrap().log().size_bytes(), expected.len() as u64);
-        assert_eq!(findings(node), []);
-    }
-    cluster.stop().await;
 }

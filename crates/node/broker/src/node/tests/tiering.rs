@@ -2,6 +2,7 @@
 
 mod cache;
 mod kills;
+mod lost_segments;
 mod metadata_topic;
 
 use super::cluster::{CONTROLLER, Machines, SECOND, create_replicated};
@@ -444,6 +445,34 @@ async fn orphans_are_kept_and_reported_until_their_key_is_deleted() {
     cluster.until("the store is empty", |it| it.object_count() == 0).await;
     cluster.until_healthy().await;
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_deleted_while_another_cluster_uploads_to_the_same_folder() {
+    for deletes_topic in [false, true] {
+        let cluster = Cluster::tiered(1, 1, "klamm.scrub.interval.ms=0", "0").await;
+        cluster.fill(6).await;
+        cluster.until_local_start(6).await;
+        let own = cluster.key(3, ".log").unwrap();
+        let (folder, _) = own.rsplit_once('/').unwrap();
+        for suffix in ["indexes", "log", "rsm-manifest"] {
+            let key = format!("{folder}/{:020}-{}.{suffix}", 6, protocol::Uuid::from_u128(7));
+            cluster.machines.store.state().objects.insert(key, vec![1]);
+        }
+        match deletes_topic {
+            true => assert_eq!(cluster.delete("t").await, ErrorCode::NONE),
+            false => drop(cluster.led().delete_records(Some(Offset(6)), 1000).await.unwrap()),
+        }
+        pass(600 * SECOND).await;
+        assert_eq!(cluster.object_count(), 9);
+        assert!(findings(&cluster.brokers[0])[0].message.contains("another cluster"));
+
+        cluster.machines.store.state().age_ms = tier::FOREIGN_AGE_MS_MAX;
+        pass(100 * SECOND).await;
+        cluster.until("only the other's objects are left", |it| it.object_count() == 3).await;
+        cluster.until_healthy().await;
+        cluster.stop().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]

@@ -36,6 +36,7 @@ use crate::broker_peers::BrokerPeers;
 use crate::controller::ControllerChannel;
 use crate::environment::Environment;
 
+pub(crate) use sources::has_record;
 pub(super) use suspects::Suspects;
 
 /// The least rate of a repair, which consumers may be waiting for.

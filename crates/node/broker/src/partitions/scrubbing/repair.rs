@@ -86,8 +86,7 @@ impl Repair<'_> {
             }
         }
         if !repair.is_sufficient(&replacements) {
-            let refusals = sources.values().map(|failure| failure.as_ref()?.refusal());
-            if damaged.missing().is_some() && CopyRefusal::confirm_gap(refusals) {
+            if damaged.missing().is_some() && confirm_gap(&sources) {
                 return Ok(Outcome::GapAccepted);
             }
             return Ok(Outcome::Unchanged { obstacle: describe(&sources) });
@@ -102,9 +101,10 @@ impl Repair<'_> {
         repair.replace(&replacements, self.pace, shared.wall_ms()).await?;
         shared.request_removals();
         self.partition.on_moved();
-        if let Some(missing) = damaged.missing() {
+        if damaged.missing().is_some() {
             // More offsets may be missing after the new segment.
-            scrubber.report_damaged(position_of(self.partition, missing.offsets.start)).await;
+            let base_offset = replacements[0].range.offsets.start;
+            scrubber.report_damaged(position_of(self.partition, base_offset)).await;
         }
         Ok(Outcome::Swapped)
     }
@@ -133,9 +133,7 @@ impl Repair<'_> {
         };
         let (is_missing, is_compacted) = (range.fault == DamageFault::Missing, log.is_compacted());
         if is_missing && !is_compacted {
-            let copy = self.copy_without_gaps(range, sources).await;
-            let found = replacement(copy.batches(), copy.next_offset().is_none());
-            return Ok(found.filter(|found| !found.batches.is_empty()));
+            return Ok(self.find_missing(range.clone(), sources).await);
         }
         let cached =
             match !is_missing && range.bytes.end - range.bytes.start <= COPIED_BYTES_MAX as u64 {
@@ -193,6 +191,21 @@ impl Repair<'_> {
             }
         }
         Ok(None)
+    }
+
+    /// The first records of a gap that any replica has.
+    async fn find_missing(
+        &self,
+        mut range: DamagedRange,
+        sources: &mut Sources,
+    ) -> Option<Replacement> {
+        let mut copy = self.copy_without_gaps(&range, sources).await;
+        if let Some(start) = copy.offset_after_gap().filter(|_| confirm_gap(sources)) {
+            range.offsets.start = start;
+            copy = self.copy_without_gaps(&range, sources).await;
+        }
+        let (batches, is_complete) = (copy.batches().to_vec(), copy.next_offset().is_none());
+        (!batches.is_empty()).then_some(Replacement { range, batches, is_complete })
     }
 
     async fn copy_without_gaps(&self, range: &DamagedRange, sources: &mut Sources) -> RangeCopy {
@@ -315,6 +328,10 @@ impl Repair<'_> {
 fn reachable(sources: &mut Sources) -> Vec<(BrokerId, &mut Option<SourceError>)> {
     let sources = sources.iter_mut().map(|(broker, failure)| (*broker, failure));
     sources.filter(|(_, failure)| !matches!(failure, Some(SourceError::Unreachable))).collect()
+}
+
+fn confirm_gap(sources: &Sources) -> bool {
+    CopyRefusal::confirm_gap(sources.values().map(|failure| failure.as_ref()?.refusal()))
 }
 
 fn describe(sources: &Sources) -> String {

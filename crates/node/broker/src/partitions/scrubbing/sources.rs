@@ -10,6 +10,7 @@ use protocol::ErrorCode;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::{BrokerId, Offset};
+use protocol::records::BatchHeader;
 use protocol::wire::Records;
 use replica::{CopyRefusal, Isolation};
 use storage::log::ReadRequest;
@@ -109,6 +110,26 @@ pub(super) async fn first_offset_in(
         probe = Offset(offsets.start.0.midpoint(offsets.end.0));
     }
     offsets.start
+}
+
+/// Whether another replica returns the committed record at `offset`.
+///
+/// # Errors
+/// The error of its response, OFFSET_OUT_OF_RANGE in a gap of its log, or NETWORK_EXCEPTION.
+pub(crate) async fn has_record(
+    peers: &BrokerPeers,
+    broker: BrokerId,
+    partition: &LocalPartition,
+    offset: Offset,
+) -> Result<bool, ErrorCode> {
+    match fetch(peers, broker, partition, offset, Isolation::ReadUncommitted, 1).await {
+        Ok(fetched) => match BatchHeader::decode(&fetched.records) {
+            Ok(first) if first.base_offset > offset.0 => Err(ErrorCode::OFFSET_OUT_OF_RANGE),
+            first => Ok(first.is_ok()),
+        },
+        Err(SourceError::Response(error)) => Err(error),
+        Err(_) => Err(ErrorCode::NETWORK_EXCEPTION),
+    }
 }
 
 /// The remote batches from `offset` on; none if remote storage does not deliver any.

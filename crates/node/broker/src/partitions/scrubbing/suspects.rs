@@ -86,6 +86,11 @@ impl LocalPartition {
         self.has_others.load(Ordering::Relaxed)
     }
 
+    /// The end of the first local gap whose records another replica may still have.
+    pub(crate) fn repairable_gap(&self) -> Option<Offset> {
+        self.log().first_gap().filter(|_| self.is_repairable())
+    }
+
     /// Notes a read that has returned records, which are suspect if a reader is stuck at them.
     pub(in crate::partitions) fn note_read(
         &self,

@@ -30,7 +30,7 @@ async fn a_power_loss_at_any_step_of_an_upload_loses_no_record_and_leaks_no_obje
 
 #[tokio::test(start_paused = true)]
 async fn a_deletion_is_finished_after_a_power_loss_at_any_step() {
-    check_each_step(Operation::Deletion, 1).await;
+    check_each_step(Operation::Deletion, 2).await;
 }
 
 #[tokio::test(start_paused = true)]
@@ -48,7 +48,8 @@ async fn the_objects_of_a_deleted_topic_are_removed_after_a_power_loss() {
     for fate in [Fate::Hangs, Fate::FailsAfterEffect] {
         let cluster = Box::pin(Operation::Deletion.prepare()).await;
         let store = cluster.machines.store.clone();
-        store.state().next = [fate].into();
+        // A listing precedes the deletion.
+        store.state().next = [Fate::Succeeds, fate].into();
         store.state().usual = Fate::Hangs;
         assert_eq!(cluster.delete("t").await, ErrorCode::NONE);
         cluster.until("the deletion has begun", |_| store.state().next.is_empty()).await;
