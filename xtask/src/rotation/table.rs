@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn a_malformed_line_is_named() {
-        for (before, line) in [("", "chaos | 1"), ("", "[slice 11]"), ("[soak]\n", "chaos")] {
+        for (before, line) in [("", "chaos | 1"), ("", "[slice 12]"), ("[soak]\n", "chaos")] {
             let error = parse(&format!("{before}{line}")).unwrap_err();
             assert_eq!(error.to_string(), format!("read `{line}` in {PATH}"));
         }
