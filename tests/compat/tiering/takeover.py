@@ -194,6 +194,9 @@ class Topic:
                     expect(f"the value at {message.offset()} is intact", message.value() == PADDING, True)
                     records.append(Record(message.offset(), message.key(), message.timestamp()[1]))
                 elif message.error().code() == KafkaError._PARTITION_EOF:
+                    # A new leader's high watermark may precede the last markers until its followers have fetched.
+                    if message.offset() <= self.records[-1].offset:
+                        raise NotYet(f"{self.name} ends at offset {message.offset()} for {isolation}")
                     return records
                 else:
                     # Kafka answers with errors until it has loaded the metadata of the tier.
