@@ -4,7 +4,7 @@ use crate::checker::SharedChecker;
 use crate::clients::{CLIENTS, ClientParts, NODE};
 use crate::random::{between, happens};
 use broker::node::Node;
-use broker::random::Random;
+use context::random::Random;
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
 use std::sync::Arc;
 use std::time::Duration;

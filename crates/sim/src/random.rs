@@ -1,7 +1,7 @@
 //! Streams of random numbers: each consumer has its own, derived from the seed and its name, so
 //! that a new consumer does not change the numbers of the others.
 
-use broker::random::Random;
+use context::random::Random;
 
 /// The stream of `name` in a run.
 pub(crate) fn stream(seed: u64, name: &str) -> Random {

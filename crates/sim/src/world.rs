@@ -1,9 +1,9 @@
 //! The parts that outlive the node: disk, configuration, calendar time.
 
 use crate::random;
-use broker::clock::WallClock;
-use broker::random::Random;
 use config::{Base, BrokerConfig, Sources};
+use context::clock::WallClock;
+use context::random::Random;
 use metadata::controller::bootstrap_records;
 use metadata::features::{MetadataVersion, default_levels};
 use quorum::{FormatOptions, InitialVoters, format};

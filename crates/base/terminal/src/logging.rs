@@ -6,6 +6,7 @@
 //!
 //! Invariant: an event is one line, whatever its message and its fields contain.
 
+use std::borrow::Cow;
 use std::fmt;
 use std::io;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -29,10 +30,14 @@ use crate::{Style, shows_colours};
 /// The environment variable with the initial levels.
 pub const VARIABLE: &str = "KLAMM_LOG";
 
+/// Returns the name under which the events of a target are logged.
+pub type LoggerName = fn(&str) -> Cow<'_, str>;
+
 /// Lines as Kafka's server writes them, or objects.
 struct Lines {
     is_json: bool,
     audit_logger: Option<&'static str>,
+    logger_name: LoggerName,
     /// Whether levels that need attention stand out.
     shows_colours: bool,
 }
@@ -58,15 +63,33 @@ pub fn install(
     is_json: bool,
     audit_logger: Option<&'static str>,
 ) -> Result<()> {
-    let lines = Lines { is_json, audit_logger, shows_colours: shows_colours(&io::stdout()) };
+    install_with_names(filter, is_json, audit_logger, same_name)
+}
+
+/// Like [`install`], for a program whose loggers are not all named after their modules.
+///
+/// # Errors
+/// When there is a log already.
+pub fn install_with_names(
+    filter: impl Filter<Registry> + Send + Sync + 'static,
+    is_json: bool,
+    audit_logger: Option<&'static str>,
+    logger_name: LoggerName,
+) -> Result<()> {
+    let shows_colours = shows_colours(&io::stdout());
+    let lines = Lines { is_json, audit_logger, logger_name, shows_colours };
     subscriber(filter, lines, io::stdout).try_init().map_err(|error| anyhow!("begin log: {error}"))
 }
 
 /// Logs the warnings of these targets to standard error, unless the process has a log already.
 pub fn install_warnings(targets: &[&str]) {
     let filter = Targets::new().with_targets(targets.iter().map(|target| (*target, Level::WARN)));
-    let lines =
-        Lines { is_json: false, audit_logger: None, shows_colours: shows_colours(&io::stderr()) };
+    let lines = Lines {
+        is_json: false,
+        audit_logger: None,
+        logger_name: same_name,
+        shows_colours: shows_colours(&io::stderr()),
+    };
     let _ = subscriber(filter, lines, io::stderr).try_init();
 }
 
@@ -77,6 +100,10 @@ pub fn install_warnings(targets: &[&str]) {
 pub fn targets(value: Option<&str>) -> Result<Targets> {
     let text = value.unwrap_or("info");
     text.parse().map_err(|error| anyhow!("read {VARIABLE} `{text}`: {error}"))
+}
+
+fn same_name(target: &str) -> Cow<'_, str> {
+    Cow::Borrowed(target)
 }
 
 fn subscriber(
@@ -103,6 +130,7 @@ where
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         let wall_ms = since.unwrap_or_default().as_millis() as u64;
         let metadata = event.metadata();
+        let logger = (self.logger_name)(metadata.target());
         let mut message = String::new();
         context.format_fields(Writer::new(&mut message), event)?;
         if self.is_json {
@@ -110,7 +138,7 @@ where
                 .with("timestamp", wall_ms)
                 .with("level", metadata.level().as_str())
                 .with("message", message)
-                .with("logger", metadata.target());
+                .with("logger", &*logger);
             if Some(metadata.target()) == self.audit_logger {
                 event.record(&mut Members(&mut object));
             }
@@ -122,7 +150,7 @@ where
             Some(style) => write!(writer, " {} ", style.paint(level))?,
             None => write!(writer, " {level} ")?,
         }
-        writeln!(writer, "{} ({})", escape(&message), metadata.target())
+        writeln!(writer, "{} ({logger})", escape(&message))
     }
 }
 
@@ -180,7 +208,8 @@ mod tests {
     fn log_text_as(is_json: bool, variable: Option<&str>) -> String {
         let memory = Memory::default();
         let writer = memory.clone();
-        let lines = Lines { is_json, audit_logger: None, shows_colours: false };
+        let lines =
+            Lines { is_json, audit_logger: None, logger_name: same_name, shows_colours: false };
         let subscriber = subscriber(targets(variable).unwrap(), lines, move || writer.clone());
         tracing::subscriber::with_default(subscriber, || {
             tracing::warn!(target: "broker::part", port = 9092, "has begun");
@@ -218,7 +247,12 @@ mod tests {
         [false, true].map(|is_json| {
             let memory = Memory::default();
             let writer = memory.clone();
-            let lines = Lines { is_json, audit_logger: Some(AUDIT_LOGGER), shows_colours: false };
+            let lines = Lines {
+                is_json,
+                audit_logger: Some(AUDIT_LOGGER),
+                logger_name: same_name,
+                shows_colours: false,
+            };
             let subscriber = subscriber(targets(None).unwrap(), lines, move || writer.clone());
             tracing::subscriber::with_default(subscriber, &log);
             String::from_utf8(memory.0.lock().unwrap().clone()).unwrap()

@@ -6,17 +6,20 @@
 //!
 //! Invariant: the lock is held across no code of others, so that a line can be logged anywhere.
 
+use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use anyhow::Result;
-use broker::loggers::{AUDIT_LOGGER, LogLevel, Loggers, ROOT_LOGGER};
+use context::loggers::{AUDIT_LOGGER, LogLevel, Loggers, ROOT_LOGGER};
 use terminal::logging;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::Interest;
 use tracing::{Metadata, callsite};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Filter};
+
+use super::logger_names;
 
 /// Parts that can be named before they have logged anything.
 const CRATES: [&str; 2] = ["broker", "klamm"];
@@ -33,7 +36,7 @@ struct State {
     /// Levels of parts.
     own: BTreeMap<String, LogLevel>,
     /// Parts that have something to log.
-    seen: BTreeSet<&'static str>,
+    seen: BTreeSet<Cow<'static, str>>,
 }
 
 /// Lets through what the levels say.
@@ -47,7 +50,8 @@ struct ByLevel(Arc<LogLevels>);
 pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
     let targets = logging::targets(tools::system::variable(variables, logging::VARIABLE))?;
     let levels = Arc::new(LogLevels::new(&targets));
-    logging::install(ByLevel(Arc::clone(&levels)), is_json, Some(AUDIT_LOGGER))?;
+    let filter = ByLevel(Arc::clone(&levels));
+    logging::install_with_names(filter, is_json, Some(AUDIT_LOGGER), logger_names::of_target)?;
     Ok(levels)
 }
 
@@ -78,7 +82,7 @@ impl Loggers for LogLevels {
     fn levels(&self) -> BTreeMap<String, LogLevel> {
         let state = self.state();
         let set = state.own.keys().map(String::as_str);
-        let parts = set.chain(state.seen.iter().copied()).chain(CRATES);
+        let parts = set.chain(state.seen.iter().map(AsRef::as_ref)).chain(CRATES);
         let parts = parts.map(|part| (part.to_owned(), state.level_of(part)));
         let mut levels: BTreeMap<_, _> = parts.collect();
         levels.insert(ROOT_LOGGER.to_owned(), state.root);
@@ -128,7 +132,7 @@ impl State {
     }
 
     fn lets_through(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= filter_of(self.level_of(metadata.target()))
+        *metadata.level() <= filter_of(self.level_of(&logger_names::of_target(metadata.target())))
     }
 }
 
@@ -139,7 +143,7 @@ impl<S> Filter<S> for ByLevel {
 
     fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
         self.0.change(|state| {
-            state.seen.insert(metadata.target());
+            state.seen.insert(logger_names::of_target(metadata.target()));
         });
         match self.0.state().lets_through(metadata) {
             true => Interest::always(),
@@ -216,7 +220,9 @@ mod tests {
                 tracing::warn!(target: "broker::part", "always passes");
                 assert!(levels.levels().contains_key("broker::part"));
                 levels.set_level(name, Some(level));
-                tracing::debug!(target: "broker::part", "follows the change");
+                // This target's logger is `broker::part` too.
+                tracing::debug!(target: "context::part", "follows the change");
+                assert!(!levels.levels().contains_key("context::part"));
             });
             count.load(Ordering::Relaxed)
         };

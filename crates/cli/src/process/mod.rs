@@ -9,6 +9,7 @@ pub(crate) mod console_url;
 pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod log_levels;
+mod logger_names;
 pub(crate) mod panics;
 pub(crate) mod presence;
 pub(crate) mod private_files;

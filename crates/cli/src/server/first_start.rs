@@ -7,8 +7,8 @@
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
-use broker::random::Random;
 use config::BrokerConfig;
+use context::random::Random;
 use net::transport::Transport;
 use storage::directories::read_meta_properties;
 use storage::disk::{Disk, OpenMode, if_there, replace_whole};

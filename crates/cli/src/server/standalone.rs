@@ -10,8 +10,8 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail};
 use broker::node::NodeDirectories;
-use broker::random::Random;
 use config::BrokerConfig;
+use context::random::Random;
 use net::transport::Transport;
 use quorum::InitialVoters;
 use storage::directories::{LOCK_FILE, create_directory, read_meta_properties};

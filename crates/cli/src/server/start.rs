@@ -8,13 +8,13 @@ use std::sync::Arc;
 use std::{env, fs};
 
 use anyhow::{Context, Error, Result, anyhow, ensure};
-use broker::clock::Clock;
-use broker::environment::Environment;
-use broker::findings::Findings;
-use broker::loggers::Loggers;
 use broker::node::{DirectoriesError, Node, NodeDirectories};
-use broker::random::Random;
 use config::{Base, BrokerConfig, Sources};
+use context::clock::Clock;
+use context::environment::Environment;
+use context::findings::Findings;
+use context::loggers::Loggers;
+use context::random::Random;
 use net::timers::Timers;
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};

@@ -12,8 +12,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
-use broker::schemas::{SchemaValidator, SchemaViolation, Verdict};
 use config::{BrokerConfig, SchemaValidation, SubjectRule};
+use context::schemas::{SchemaValidator, SchemaViolation, Verdict};
 use protocol::records::{RecordView, StoredRecords};
 use protocol::sync::lock;
 use schema::formats::Frame;

@@ -1,23 +1,23 @@
 //! The parts of a broker that handlers of requests use.
 
-use crate::auto_topic_creation::AutoTopicCreation;
-use crate::broker_peers::BrokerPeers;
 use crate::codec_pool::CodecPool;
 use crate::connection_state::ConnectionState;
-use crate::coordinators::groups::Groups;
-use crate::coordinators::transactions::Transactions;
-use crate::fetch_sessions::FetchSessions;
-use crate::lifecycle::Membership;
 use crate::node_context::NodeContext;
-use crate::partitions::{LocalPartition, Partitions};
-use crate::producers::first_batches::RefusedFirstBatches;
-use crate::producers::producer_ids::ProducerIds;
-use crate::producers::transaction_markers::MarkerWrites;
-use crate::producers::verification::TransactionMembership;
-use crate::quotas::ReplicationQuotas;
-use crate::shares::Shares;
+use context::broker_peers::BrokerPeers;
+use context::quotas::ReplicationQuotas;
+use controller::auto_topic_creation::AutoTopicCreation;
+use controller::lifecycle::Membership;
+use coordination::coordinators::groups::Groups;
+use coordination::coordinators::transactions::Transactions;
+use coordination::producers::first_batches::RefusedFirstBatches;
+use coordination::producers::producer_ids::ProducerIds;
+use coordination::producers::transaction_markers::MarkerWrites;
+use coordination::producers::verification::TransactionMembership;
+use coordination::shares::Shares;
 use net::byte_budget::ByteBudget;
 use net::request_context::ConnectionContext;
+use partitions::fetch_sessions::FetchSessions;
+use partitions::{LocalPartition, Partitions};
 use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
@@ -25,7 +25,7 @@ use std::sync::atomic::{AtomicBool, AtomicI64};
 use tokio::sync::Semaphore;
 use tokio::time::Instant;
 
-pub(crate) struct Broker {
+pub struct Broker {
     pub node: Arc<NodeContext>,
     /// The epoch of its registration, -1 before it has one.
     pub broker_epoch: Arc<AtomicI64>,
@@ -105,3 +105,6 @@ impl fmt::Debug for Broker {
         formatter.debug_struct("Broker").field("identity", &self.identity).finish_non_exhaustive()
     }
 }
+
+#[cfg(test)]
+mod tests;

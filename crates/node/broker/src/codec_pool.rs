@@ -13,13 +13,13 @@ use storage::log::Codecs;
 type Idle = Mutex<Vec<Box<Codecs>>>;
 
 /// Codecs that are not in use.
-pub(crate) struct CodecPool {
+pub struct CodecPool {
     idle: Sharded<Idle>,
     idle_max: usize,
 }
 
 /// Codecs in use; dropping gives them back.
-pub(crate) struct LentCodecs<'a> {
+pub struct LentCodecs<'a> {
     pool: &'a CodecPool,
     shard: &'a Idle,
     codecs: Option<Box<Codecs>>,
@@ -32,7 +32,7 @@ impl CodecPool {
     }
 
     /// Lends codecs.
-    pub(crate) fn lend(&self) -> LentCodecs<'_> {
+    pub fn lend(&self) -> LentCodecs<'_> {
         let shard = self.idle.own();
         let idle = lock(shard).pop();
         LentCodecs { pool: self, shard, codecs: Some(idle.unwrap_or_default()) }

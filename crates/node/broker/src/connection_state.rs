@@ -6,7 +6,7 @@ use net::request_context::ConnectionContext;
 use protocol::sync::lock;
 use tokio::time::Instant;
 
-use crate::shares::SessionGuard;
+use coordination::shares::SessionGuard;
 
 #[derive(Default)]
 pub(crate) struct ConnectionState {

@@ -1,15 +1,15 @@
 //! The parts of a node that requests use whatever roles it has. A broker adds partitions and groups
 //! ([`crate::broker`]), a controller the quorum.
 
-use crate::authorisation::{Authorizer, Operation, Resource};
 use crate::client_telemetry::ClientTelemetry;
-use crate::controller::ControllerChannel;
-use crate::effective_config::EffectiveConfig;
-use crate::environment::Environment;
 use crate::listener_security::NodeSecurity;
-use crate::metadata_cache::MetadataCache;
-use crate::quotas::Quotas;
 use config::ServedVersions;
+use context::authorisation::{Authorizer, Operation, Resource};
+use context::effective_config::EffectiveConfig;
+use context::environment::Environment;
+use context::metadata_cache::MetadataCache;
+use context::quotas::Quotas;
+use controller::ControllerChannel;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
 use quorum::Quorum;
@@ -17,7 +17,7 @@ use std::fmt;
 use std::ops::Deref;
 use std::sync::Arc;
 
-pub(crate) struct NodeContext {
+pub struct NodeContext {
     pub identity: Identity,
     pub config: Arc<EffectiveConfig>,
     pub environment: Environment,

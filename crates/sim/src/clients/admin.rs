@@ -7,7 +7,7 @@ use super::copier::COPIES;
 use super::routes::Receiver;
 use crate::checker::{QuorumDescription, TopicState};
 use crate::random::between;
-use broker::random::Random;
+use context::random::Random;
 use protocol::generated::create_partitions_request::CreatePartitionsTopic;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::delete_topics_request::DeleteTopicState;

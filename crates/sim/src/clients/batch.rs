@@ -3,7 +3,7 @@
 use crate::checker::PartitionId;
 use crate::random::{between, happens};
 use crate::value::Value;
-use broker::random::Random;
+use context::random::Random;
 use protocol::ErrorCode;
 use protocol::Uuid;
 use protocol::compression::{Codec, Compression, Compressor};

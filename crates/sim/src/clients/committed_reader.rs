@@ -7,7 +7,7 @@ use super::copier::COPIES;
 use super::reading::{Isolation, Reading};
 use crate::checker::PartitionId;
 use crate::random::between;
-use broker::random::Random;
+use context::random::Random;
 use std::collections::BTreeMap;
 
 pub(crate) const NAME: &str = "committed reader";

@@ -6,7 +6,7 @@
 use super::routes::{Coordinated, Leader, Receiver, Routes};
 use super::{CLIENTS, ClientParts, PORT};
 use crate::checker::PartitionId;
-use broker::random::Random;
+use context::random::Random;
 use net::request_connection::{
     RequestConnection, RequestConnectionOptions, RequestError, ResponseBytes,
 };

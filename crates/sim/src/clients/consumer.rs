@@ -7,7 +7,7 @@ use super::connection::ClientConnections;
 use super::routes::{Leader, Receiver};
 use crate::checker::PartitionId;
 use crate::random::{between, happens};
-use broker::random::Random;
+use context::random::Random;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::fetch_response::PartitionData;
 use protocol::generated::{FetchRequest, FetchResponse};

@@ -9,7 +9,7 @@ use super::member::{TOPIC, commit_request, member_name};
 use super::routes::{Coordinated, Receiver};
 use crate::checker::{Commit, CommitKey, Membership, PartitionId, SESSION_TIMEOUT_MS};
 use crate::random::between;
-use broker::random::Random;
+use context::random::Random;
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::generated::{ConsumerGroupHeartbeatRequest, OffsetCommitRequest};

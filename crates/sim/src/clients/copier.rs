@@ -14,7 +14,7 @@ use super::transactional_producer::{Offsets, TransactionalProducer, Trouble, Ver
 use crate::checker::{Fate, PartitionId, TransactionKey};
 use crate::random::{between, happens};
 use crate::value::Value;
-use broker::random::Random;
+use context::random::Random;
 use protocol::ErrorCode;
 use protocol::generated::OffsetFetchRequest;
 use protocol::generated::offset_fetch_request::{

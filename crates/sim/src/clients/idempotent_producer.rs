@@ -9,7 +9,7 @@ use super::producer::pick_target;
 use super::routes::Receiver;
 use crate::random::between;
 use crate::value::Value;
-use broker::random::Random;
+use context::random::Random;
 use net::request_connection::RequestConnection;
 use protocol::ErrorCode;
 use protocol::generated::InitProducerIdRequest;

@@ -7,7 +7,7 @@ use super::routes::{Coordinated, Receiver};
 use crate::checker::{Commit, CommitKey, PartitionId};
 use crate::clients::auditor;
 use crate::random::between;
-use broker::random::Random;
+use context::random::Random;
 use net::request_connection::ResponseBytes;
 use protocol::ErrorCode;
 use protocol::api_key::Request;

@@ -23,7 +23,7 @@ pub(crate) mod transactional_producer;
 
 use crate::checker::SharedChecker;
 use crate::random;
-use broker::random::Random;
+use context::random::Random;
 use net::timers::Timers;
 use net::transport::memory::MemoryNetwork;
 use std::collections::BTreeMap;

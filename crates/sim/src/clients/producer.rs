@@ -8,7 +8,7 @@ use super::connection::{ClientConnections, send_on};
 use super::routes::Receiver;
 use crate::random::{between, happens};
 use crate::value::Value;
-use broker::random::Random;
+use context::random::Random;
 use net::request_connection::RequestConnection;
 use protocol::ErrorCode;
 use std::sync::Arc;

@@ -15,7 +15,7 @@ use super::routes::{Coordinated, Receiver};
 use crate::checker::PartitionId;
 use crate::random::{between, happens};
 use crate::value::Value;
-use broker::random::Random;
+use context::random::Random;
 use protocol::ErrorCode;
 use protocol::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
 use protocol::generated::txn_offset_commit_request::{

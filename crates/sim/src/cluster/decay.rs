@@ -7,7 +7,7 @@ use super::{Cluster, recovery};
 use crate::files;
 use crate::files::logs::{self, ScannedLog};
 use crate::random::happens;
-use broker::random::Random;
+use context::random::Random;
 use protocol::topic::METADATA_TOPIC;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

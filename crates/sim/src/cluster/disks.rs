@@ -7,7 +7,7 @@ use super::layout::{BROKERS, Layout};
 use super::{Cluster, recovery};
 use crate::faults::calm;
 use crate::random::{self, between};
-use broker::random::Random;
+use context::random::Random;
 use net::transport::memory::MemoryFaults;
 use std::time::Duration;
 use tokio::time::sleep;

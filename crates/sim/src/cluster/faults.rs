@@ -13,7 +13,7 @@ use super::machines::Machines;
 use crate::clients::{CLIENTS, ClientParts};
 use crate::faults::{calm, slow};
 use crate::random::{between, happens};
-use broker::random::Random;
+use context::random::Random;
 use std::collections::BTreeSet;
 use std::net::IpAddr;
 use std::time::Duration;

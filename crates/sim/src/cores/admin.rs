@@ -1,7 +1,7 @@
 //! The administrator: creates topics, deletes them and creates them again, moves replicas and
 //! leaders, and deletes records.
 
-use broker::random::Random;
+use context::random::Random;
 use metadata::controller::{ElectionKind, TopicSelector};
 use protocol::generated::AlterPartitionReassignmentsRequest;
 use protocol::generated::alter_partition_reassignments_request::{

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
-use broker::replica_metadata::BrokersOf;
 use metadata::image::MetadataImage;
+use partitions::replica_metadata::BrokersOf;
 use protocol::Uuid;
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset};
 use protocol::time::Now;

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use broker::replica_metadata::{assignment_of, log_report, topic_of_log};
 use metadata::features::broker_ranges;
 use metadata::image::{LocalReplica, MetadataDelta, MetadataImage, NO_LEADER};
+use partitions::replica_metadata::{assignment_of, log_report, topic_of_log};
 use protocol::generated::assign_replicas_to_dirs_request::{
     DirectoryData, PartitionData, TopicData,
 };

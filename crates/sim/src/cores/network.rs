@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use broker::random::Random;
+use context::random::Random;
 use protocol::ids::BrokerId;
 
 use crate::random::{between, happens, stream};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use broker::random::Random;
+use context::random::Random;
 use metadata::controller::{ApiError, ConfigRules, UNCLEAN_LEADER_ELECTION_ENABLE};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use protocol::generated::create_topics_request::{

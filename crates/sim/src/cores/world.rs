@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use broker::random::Random;
+use context::random::Random;
 use protocol::ids::BrokerId;
 use protocol::time::Now;
 use storage::directories::TopicIdPartition;

@@ -18,10 +18,10 @@ use std::thread;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use broker::clock::Clock;
-use broker::random::Random;
 use client::Admin;
 use config::BrokerConfig;
+use context::clock::Clock;
+use context::random::Random;
 use tokio::time::{sleep, timeout};
 
 use crate::server::{self, StartArguments};

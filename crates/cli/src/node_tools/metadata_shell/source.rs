@@ -10,7 +10,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
-use broker::metadata_records::{read_snapshot, replay_batch};
+use context::metadata_records::{read_snapshot, replay_batch};
 use metadata::image::MetadataReader;
 use protocol::ids::Offset;
 use protocol::records::{BatchError, Batches};

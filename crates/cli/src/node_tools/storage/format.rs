@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail, ensure};
-use broker::random::Random;
 use config::BrokerConfig;
+use context::random::Random;
 use quorum::{FormatError, Formatted, InitialVoters, Restored};
 use security::Secret;
 use security::sasl::Mechanism;

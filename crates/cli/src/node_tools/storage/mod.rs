@@ -11,7 +11,7 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, bail};
-use broker::random::Random;
+use context::random::Random;
 use terminal::arguments::OptionSpec;
 use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
 use terminal::call::Call;

@@ -2,8 +2,8 @@
 //! starts without a configuration file.
 
 use anyhow::{Context, Result, bail};
-use broker::random::Random;
 use config::BrokerConfig;
+use context::random::Random;
 use metadata::VersionedRecord;
 use metadata::controller::bootstrap_records;
 use quorum::{FormatOptions, InitialVoters};

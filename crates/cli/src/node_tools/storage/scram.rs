@@ -8,7 +8,7 @@ use std::num::NonZeroU32;
 
 use anyhow::{Context, Result, bail, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use broker::random::Random;
+use context::random::Random;
 use metadata::VersionedRecord;
 use protocol::generated::metadata::{MetadataRecord, UserScramCredentialRecord};
 use security::Secret;

@@ -4,7 +4,7 @@ use std::fs;
 use std::path::Path;
 
 use anyhow::{Context, Result};
-use broker::random::Random;
+use context::random::Random;
 use quorum::InitialVoters;
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, Voter, VoterSet};
 use security::Secret;

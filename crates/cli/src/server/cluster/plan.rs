@@ -4,7 +4,7 @@ use std::fs::{self, File};
 use std::path::Path;
 
 use anyhow::{Context, Result, anyhow, bail};
-use broker::random::Random;
+use context::random::Random;
 use terminal::arguments::{OptionSpec, Values};
 
 use super::create::create_nodes;

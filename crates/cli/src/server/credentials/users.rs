@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use anyhow::{Result, ensure};
-use broker::random::Random;
+use context::random::Random;
 use security::Secret;
 use security::sasl::scram::ScramMechanism;
 use terminal::words::quote;

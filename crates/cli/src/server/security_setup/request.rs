@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use anyhow::{Result, ensure};
-use broker::random::Random;
+use context::random::Random;
 use terminal::arguments::{OptionSpec, Values};
 
 use super::layout::{Layout, directory};

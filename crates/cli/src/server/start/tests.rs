@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use broker::loggers::NoLoggers;
+use context::loggers::NoLoggers;
 use quorum::read_bootstrap;
 use storage::checkpoint::{self, MetaProperties};
 use storage::disk::simulated::SimulatedDisk;

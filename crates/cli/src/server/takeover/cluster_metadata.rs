@@ -3,8 +3,8 @@
 
 use std::collections::BTreeSet;
 
-use broker::metadata_records::MetadataLogError;
 use config::{BrokerConfig, topic_warnings};
+use context::metadata_records::MetadataLogError;
 use metadata::features::{METADATA_VERSION, supported_ranges};
 use metadata::image::{MetadataImage, ResourceKind};
 

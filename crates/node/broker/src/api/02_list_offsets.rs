@@ -22,12 +22,12 @@ mod tests;
 
 use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::partitions::{FoundOffset, LocalPartition, OffsetLookup, OffsetQuery};
+use context::authorisation::{Operation, Resource};
 use futures_util::future::join_all;
 use metadata::image::MetadataImage;
 use net::server::Handled;
+use partitions::{FoundOffset, LocalPartition, OffsetLookup, OffsetQuery};
 use protocol::ErrorCode;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::generated::list_offsets_response::{

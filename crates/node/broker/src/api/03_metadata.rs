@@ -19,9 +19,9 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use metadata::controller::check_topic_name;
 use metadata::image::{MetadataImage, PartitionRegistration, TopicImage};
 use metadata::topic_names::is_internal;

@@ -29,8 +29,8 @@ use storage::directories::TopicIdPartition;
 
 use super::coordinated::{ask, later};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_KEPT_BY_GROUPS: i16 = 1;

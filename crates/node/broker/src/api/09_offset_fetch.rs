@@ -35,8 +35,8 @@ use tokio::sync::oneshot::error::RecvError;
 use super::coordinated::{ask, later};
 use super::leadership_check::LeadershipCheck;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 const FIRST_KEPT_BY_GROUPS: i16 = 1;
 const FIRST_WITH_GROUP_ERRORS: i16 = 2;

@@ -15,8 +15,8 @@ use protocol::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
 use protocol::{ErrorCode, Uuid};
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::topic_names::{CONSUMER_OFFSETS, SHARE_GROUP_STATE, TRANSACTION_STATE};
 
 const FIRST_WITH_BATCHES: i16 = 4;

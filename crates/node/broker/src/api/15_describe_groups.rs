@@ -17,8 +17,8 @@ use protocol::generated::{DescribeGroupsRequest, DescribeGroupsResponse};
 
 use super::coordinated::later;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeGroupsRequest<'_> = call.decode()?;

@@ -13,8 +13,8 @@ use protocol::generated::{ListGroupsRequest, ListGroupsResponse};
 
 use super::coordinated::later;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ListGroupsRequest<'_> = call.decode()?;

@@ -15,12 +15,12 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::partitions::{Ack, LocalPartition};
+use context::authorisation::{Operation, Resource};
 use metadata::image::MetadataImage;
 use metadata::topic_names;
 use net::server::Handled;
+use partitions::{Ack, LocalPartition};
 use protocol::ErrorCode;
 use protocol::generated::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,

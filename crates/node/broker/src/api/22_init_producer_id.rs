@@ -13,8 +13,8 @@
 
 use super::transactional::{self, check_id, error_of, known_to_clients, producer};
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource, ResourceType};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource, ResourceType};
 use coordinator::transactions::{Answer, Producer, Refusal, TransactionOperation};
 use metadata::controller::ProducerIdBlock;
 use net::request_context::RequestContext;

@@ -12,8 +12,8 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::image::MetadataImage;
 use net::server::Handled;
 use protocol::ErrorCode;

@@ -12,8 +12,8 @@ use super::transactional::{
     error_of, known_to_clients, producer,
 };
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use coordinator::TopicName;
 use coordinator::transactions::{Producer, TransactionOperation, TransactionPartition};
 use net::server::Handled;

@@ -9,8 +9,8 @@ use super::transactional::{
     producer,
 };
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use coordinator::transactions::{TransactionOperation, TransactionPartition};
 use metadata::topic_names::CONSUMER_OFFSETS;
 use net::server::Handled;

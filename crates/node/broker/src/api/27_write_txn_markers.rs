@@ -49,11 +49,11 @@ use tokio::select;
 use super::coordinated::ask;
 use super::transactional::check_connection;
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::partitions::{LocalPartition, ProduceAppend};
-use crate::producers::transaction_markers::{self, MarkerWrite};
+use context::authorisation::{Operation, Resource};
+use coordination::producers::transaction_markers::{self, MarkerWrite};
 use metadata::topic_names::CONSUMER_OFFSETS;
+use partitions::{LocalPartition, ProduceAppend};
 
 /// The longest time that a slow partition delays the response; it does not limit the write.
 const TIMEOUT: Duration = Duration::from_millis(100);

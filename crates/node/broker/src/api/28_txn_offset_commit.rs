@@ -39,9 +39,9 @@ use super::coordinated::{ask_in_transaction, later};
 use super::offset_commit::{Outcomes, check, check_size};
 use super::transactional::check_connection;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::producers::verification::{NamedPartition, Question, TransactionSupport};
+use context::authorisation::{Operation, Resource};
+use coordination::producers::verification::{NamedPartition, Question, TransactionSupport};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_THAT_KNOWS_LOADING: i16 = 2;

@@ -5,8 +5,8 @@
 //! - A filter with a code that does not exist selects nothing.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource, decode_filter};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource, decode_filter};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::delete_acls_request::DeleteAclsFilter;

@@ -17,10 +17,10 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
-use crate::findings;
 use crate::node_context::NodeContext;
 use config::{ConfigEntry, ConfigSource, DynamicConfig, Kind};
+use context::authorisation::{Operation, Resource};
+use context::findings;
 use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use net::server::Handled;

@@ -11,8 +11,8 @@
 //!   for two directories the last counts, as in Kafka.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::alter_replica_log_dirs_response::{

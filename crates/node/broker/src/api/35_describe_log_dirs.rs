@@ -12,8 +12,8 @@
 
 use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::describe_log_dirs_response::{

@@ -4,8 +4,8 @@
 
 use super::forwarding::forward;
 use crate::api::{Call, Unanswerable};
-use crate::controller::{check_token_creation, response_without_token};
 use crate::node_context::NodeContext;
+use controller::{check_token_creation, response_without_token};
 use net::server::Handled;
 use protocol::generated::{CreateDelegationTokenRequest, CreateDelegationTokenResponse};
 use std::sync::Arc;

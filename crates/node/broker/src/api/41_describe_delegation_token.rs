@@ -5,8 +5,8 @@
 //! - As in Kafka, an expired token is listed until the controller has removed it.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::describe_delegation_token_response::{

@@ -17,8 +17,8 @@ use tokio::sync::oneshot::error::RecvError;
 use super::coordinated::{ask, later};
 use super::share_groups::change_state;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DeleteGroupsRequest = call.decode()?;

@@ -10,9 +10,9 @@
 use super::ListenerKind;
 use super::forwarding::forward;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
-use crate::controller::list_reassignments;
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
+use controller::list_reassignments;
 use metadata::controller::{ApiError, OngoingReassignment};
 use net::server::Handled;
 use protocol::ErrorCode;

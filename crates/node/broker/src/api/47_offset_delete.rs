@@ -21,8 +21,8 @@ use protocol::generated::{OffsetDeleteRequest, OffsetDeleteResponse};
 use super::coordinated::{ask, later};
 use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 type Outcomes = BTreeMap<Cow<'static, str>, Vec<OffsetDeleteResponsePartition>>;
 

@@ -10,8 +10,8 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::controller::ApiError;
 use metadata::image::{ClientQuotasImage, QuotaEntity};
 use net::server::Handled;

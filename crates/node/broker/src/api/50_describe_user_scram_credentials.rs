@@ -5,8 +5,8 @@
 //! - A user without a credential is RESOURCE_NOT_FOUND, one who is named again DUPLICATE_RESOURCE.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use metadata::image::ScramImage;
 use net::server::Handled;
 use protocol::ErrorCode;

@@ -5,8 +5,8 @@
 //! requests that brokers may pass on can be.
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{EnvelopeRequest, EnvelopeResponse};

@@ -15,8 +15,8 @@ mod tests;
 
 use super::ListenerKind;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use metadata::controller::ApiError;
 use metadata::features::MetadataVersion;
 use metadata::image::MetadataImage;

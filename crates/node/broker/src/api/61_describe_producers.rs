@@ -6,8 +6,8 @@
 
 use super::seen_partitions::SeenPartitions;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::MetadataImage;
 use net::server::Handled;

@@ -5,8 +5,8 @@
 //! - An id that is named several times is described once; Kafka describes it each time.
 
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use coordinator::transactions::Transaction;
 use net::server::Handled;
 use protocol::ErrorCode;

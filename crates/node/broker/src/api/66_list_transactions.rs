@@ -8,8 +8,8 @@
 //! - Only ids that the client may describe are listed.
 
 use crate::api::{Call, Unanswerable, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use coordinator::transactions::{TransactionFilter, TransactionState, TransactionalIdPattern};
 use net::server::Handled;
 use protocol::ErrorCode;

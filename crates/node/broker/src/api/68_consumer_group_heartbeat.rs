@@ -8,8 +8,8 @@
 
 use super::coordinated::{ask, later};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use coordinator::TopicName;
 use metadata::features::GROUP_VERSION;
 use net::server::Handled;

@@ -6,8 +6,8 @@
 
 use super::coordinated::later;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_describe_response::DescribedGroup;

@@ -15,8 +15,8 @@
 mod tests;
 
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 use metadata::controller::check_topic_name;
 use metadata::image::{MetadataImage, PartitionRegistration, TopicImage};
 use metadata::topic_names::is_internal;

@@ -15,8 +15,8 @@ use protocol::wire::{Message, Reader};
 use super::coordinated::{ask, later};
 use super::share_groups::{carry_out, check_member, detach, settings_of};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ShareGroupHeartbeatRequest<'_> = call.decode()?;

@@ -17,8 +17,8 @@ use super::consumer_group_describe::TOPICS_HIDDEN;
 use super::coordinated::later;
 use super::share_groups::check_group;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ShareGroupDescribeRequest<'_> = call.decode()?;

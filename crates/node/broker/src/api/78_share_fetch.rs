@@ -28,8 +28,8 @@ use super::share_sessions::{Acknowledgements, Resolver};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
 use crate::connection_state::ConnectionState;
-use crate::shares::{FINAL_EPOCH, INITIAL_EPOCH, Session, Watchlist};
 use acquiring::{Limits, ShareFetch};
+use coordination::shares::{FINAL_EPOCH, INITIAL_EPOCH, Session, Watchlist};
 
 /// The acquire mode in which `MaxRecords` is strict (KIP-1206).
 const RECORD_LIMIT: i8 = 1;

@@ -19,7 +19,7 @@ use super::share_groups::{check_member, settings_of};
 use super::share_sessions::{Acknowledgements, Resolver, by_topic, leader_hint};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
-use crate::shares::{AcknowledgeFailure, FINAL_EPOCH, INITIAL_EPOCH, Session};
+use coordination::shares::{AcknowledgeFailure, FINAL_EPOCH, INITIAL_EPOCH, Session};
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ShareAcknowledgeRequest<'_> = call.decode()?;

@@ -24,8 +24,8 @@ use protocol::wire::{Message, Reader};
 use super::coordinated::{ask, later};
 use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// The number of topics that a message names.
 const NAMED_COUNT_MAX: usize = 3;

@@ -16,8 +16,8 @@ use protocol::generated::{StreamsGroupDescribeRequest, StreamsGroupDescribeRespo
 use super::coordinated::later;
 use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 const TOPICS_HIDDEN: &str =
     "The described group uses topics that the client is not authorized to describe.";

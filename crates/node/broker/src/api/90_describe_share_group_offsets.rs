@@ -33,8 +33,8 @@ use tokio::sync::oneshot::error::RecvError;
 use super::coordinated::later;
 use super::share_groups::{check_group, message_of};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds the memory of a request: a topic needs some KiB while it is described.

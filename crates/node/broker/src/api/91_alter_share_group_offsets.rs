@@ -19,8 +19,8 @@ use protocol::{ErrorCode, Uuid};
 use super::coordinated::later;
 use super::share_groups::{change_state, check_group, message_of};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// The id of each topic, and the error code of each of its partitions.
 type Checked = BTreeMap<String, (Uuid, BTreeMap<i32, ErrorCode>)>;

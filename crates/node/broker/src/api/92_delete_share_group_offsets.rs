@@ -15,8 +15,8 @@ use protocol::{ErrorCode, Uuid};
 use super::coordinated::later;
 use super::share_groups::{change_state, check_group, message_of};
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 type TopicEntry = response::DeleteShareGroupOffsetsResponseTopic<'static>;
 

@@ -17,8 +17,8 @@ use protocol::wire::{Message, Reader};
 use super::coordinated::{ask, later};
 use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::Operation;
 use crate::broker::Broker;
+use context::authorisation::Operation;
 
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: UpdateRequest<'_> = call.decode()?;

@@ -1,7 +1,7 @@
 //! One request on its way through a handler: its context, its bytes, and how it is answered.
 
 use crate::api::ListenerKind;
-use crate::quotas::throttle_time_ms;
+use context::quotas::throttle_time_ms;
 use net::framing::Frame;
 use net::request_context::RequestContext;
 use net::server::{Answer, Handled, Outcome, Reply, ReplyError, Request};

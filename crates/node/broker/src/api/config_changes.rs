@@ -14,13 +14,13 @@
 
 use super::ListenerKind;
 use super::forwarding::{Answered, encode, forward_body};
-use crate::altered_configs::AlteredConfigs;
 use crate::api::{Call, Unanswerable, answer};
-use crate::authorisation::{Operation, Resource};
-use crate::loggers;
 use crate::node_context::NodeContext;
-use crate::quotas::throttle_time_ms;
 use config::{ConfigChange, Scope};
+use context::altered_configs::AlteredConfigs;
+use context::authorisation::{Operation, Resource};
+use context::loggers;
+use context::quotas::throttle_time_ms;
 use metadata::controller::{ApiError, ConfigOperation, ResourceResult};
 use metadata::image::{ConfigResource, ResourceKind};
 use net::server::Handled;

@@ -6,8 +6,8 @@
 
 use super::forwarding::forward;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::node_context::NodeContext;
+use context::authorisation::{Operation, Resource};
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{

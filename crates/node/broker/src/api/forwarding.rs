@@ -11,8 +11,8 @@
 
 use crate::api::{Call, ListenerKind, Unanswerable};
 use crate::node_context::NodeContext;
-use crate::quotas::throttle_time_ms;
-use crate::telemetry::forwarded::error_counts;
+use context::quotas::throttle_time_ms;
+use context::telemetry::forwarded::error_counts;
 use net::server::{Answer, Handled, Outcome, Reply};
 use protocol::wire::{Message, Writer};
 use protocol::{ApiKey, ErrorCode};

@@ -7,9 +7,9 @@
 //! application processes records twice.
 
 use crate::broker::Broker;
-use crate::environment::Environment;
-use crate::lifecycle::Membership;
-use crate::partitions::LocalPartition;
+use context::environment::Environment;
+use controller::lifecycle::Membership;
+use partitions::LocalPartition;
 use protocol::ids::LeaderEpoch;
 use std::collections::BTreeSet;
 use std::sync::Arc;

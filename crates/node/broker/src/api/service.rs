@@ -3,7 +3,7 @@
 use super::directory_shares::DirectoryShares;
 use super::handling::Timed;
 use super::{Call, Served, Unanswerable, handler};
-use crate::quotas::Usage;
+use context::quotas::Usage;
 use net::BoxFuture;
 use net::frame_budget::FrameBudget;
 use net::server::{Handled, Request, Service};

@@ -17,8 +17,8 @@ use tokio::sync::oneshot::error::RecvError;
 use tracing::warn;
 
 use super::coordinated::own;
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// The level of `share.version`.
 const FIRST_WITH_DEAD_LETTERS: i16 = 2;

@@ -10,11 +10,11 @@ use replica::share::Acknowledgement;
 use storage::directories::TopicIdPartition;
 
 use super::leader_hints::{Leader, LeaderHints};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::metadata_cache::Published;
-use crate::partitions::LocalPartition;
-use crate::shares::{AcknowledgeFailure, Session};
+use context::authorisation::{Operation, Resource};
+use context::metadata_cache::Published;
+use coordination::shares::{AcknowledgeFailure, Session};
+use partitions::LocalPartition;
 
 /// The acknowledgements of a request. Those of a partition that is named twice are joined.
 #[derive(Default)]

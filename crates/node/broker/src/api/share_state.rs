@@ -17,8 +17,8 @@ use storage::directories::TopicIdPartition;
 
 use super::share_sessions::by_topic;
 use crate::api::{Call, answer, later};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// The requests for the partitions of each topic.
 pub(super) type Topics = Vec<(Uuid, Vec<(i32, StateRequest)>)>;

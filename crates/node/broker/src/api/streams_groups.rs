@@ -4,8 +4,8 @@ use metadata::features::STREAMS_VERSION;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
 
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// Checks that `streams.version` and `group.coordinator.rebalance.protocols` enable streams groups,
 /// and that the client may use this one.

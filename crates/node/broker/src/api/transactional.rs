@@ -5,9 +5,9 @@
 
 use super::leadership_check::LeadershipCheck;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::coordinators::transactions::ProducerConnections;
+use context::authorisation::{Operation, Resource};
+use coordination::coordinators::transactions::ProducerConnections;
 use coordinator::transactions::{
     Answer, Producer, Refusal, TransactionOperation, TransactionRequest,
 };

@@ -20,9 +20,9 @@ mod subscriptions;
 #[cfg(test)]
 mod tests;
 
-use crate::clock::Clock;
-use crate::telemetry::{Exposition, GaugeSource, families};
 use config::ClientTelemetrySettings;
+use context::clock::Clock;
+use context::telemetry::{Exposition, GaugeSource, families};
 use instances::{Instance, Instances};
 use metadata::image::ConfigsImage;
 use net::request_context::RequestContext;
@@ -39,7 +39,7 @@ const COMPRESSION_TYPES: [i8; 4] = [4, 3, 1, 2];
 
 /// The clients that are asked for metrics, and what they have pushed.
 #[derive(Debug)]
-pub(crate) struct ClientTelemetry {
+pub struct ClientTelemetry {
     settings: ClientTelemetrySettings,
     clock: Clock,
     subscriptions: RwLock<Arc<Subscriptions>>,

@@ -5,7 +5,7 @@
 //! fit is counted and dropped.
 
 use super::otlp::{Point, PointKind};
-use crate::telemetry::{Exposition, families};
+use context::telemetry::{Exposition, families};
 use protocol::Uuid;
 use std::collections::BTreeMap;
 

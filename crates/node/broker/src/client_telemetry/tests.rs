@@ -3,9 +3,9 @@
 use super::otlp::{AnyValue, Data, KeyValue, Metric, MetricsData, Number, NumberDataPoint};
 use super::otlp::{ResourceMetrics, ScopeMetrics, Sum, Value};
 use super::*;
-use crate::testing::environment::StoppedClock;
-use crate::testing::records::config_record;
-use crate::testing::requests::{anonymous_connection, request_context};
+use context::testing::environment::StoppedClock;
+use context::testing::records::config_record;
+use context::testing::requests::{anonymous_connection, request_context};
 use metadata::image::{MetadataImage, ResourceKind};
 use net::request_context::{ClientSoftware, ConnectionContext, ConnectionId};
 use proptest::prelude::*;

@@ -6,9 +6,9 @@
 //! - Clients can cause at most one refresh in [`REFRESH_INTERVAL_MIN`].
 
 use super::files::DiskFiles;
-use crate::clock::Clock;
-use crate::environment::Environment;
 use config::OAuthConfig;
+use context::clock::Clock;
+use context::environment::Environment;
 use net::oauth::{FetchError, Fetcher};
 use net::repeated_events::RepeatedEvents;
 use security::sasl::oauth::{KeySet, Location, TokenError, TokenValidator, ValidToken};

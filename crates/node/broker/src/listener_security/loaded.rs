@@ -3,8 +3,8 @@
 use super::files::DiskFiles;
 use super::jwks::JwksValidator;
 use super::part::Part;
-use crate::environment::Environment;
 use config::{KerberosConfig, SecuredListener};
+use context::environment::Environment;
 use net::connector::{ClientSecurity, Identity};
 use net::kerberos;
 use net::oauth::{FetchError, Files};

@@ -18,13 +18,13 @@ mod scram;
 
 pub use providers::check_identity_providers;
 
-use crate::effective_config::EffectiveConfig;
-use crate::environment::Environment;
-use crate::metadata_cache::MetadataCache;
-use crate::telemetry::families;
-use crate::telemetry::gauges::GaugeSource;
-use crate::unapplied_settings::UnappliedSettings;
 use config::{SecuredListener, SecurityConfig};
+use context::effective_config::EffectiveConfig;
+use context::environment::Environment;
+use context::metadata_cache::MetadataCache;
+use context::telemetry::families;
+use context::telemetry::gauges::GaugeSource;
+use context::unapplied_settings::UnappliedSettings;
 use exposition::Exposition;
 use failure_log::FailureLog;
 use loaded::{LoadError, Loaded, read_files};
@@ -53,7 +53,7 @@ const NEXT_STEP: &str = "Correct the file or the setting; the broker tries again
 
 /// The secured listeners of a node.
 #[derive(Debug)]
-pub(crate) struct NodeSecurity {
+pub struct NodeSecurity {
     environment: Environment,
     config: Arc<EffectiveConfig>,
     credentials: Arc<MetadataCredentials>,
@@ -165,7 +165,7 @@ impl NodeSecurity {
     }
 
     /// Opens connections to the listener of this name on other nodes.
-    pub(crate) fn connector(&self, name: &str) -> Connector {
+    pub fn connector(&self, name: &str) -> Connector {
         let observer = Arc::clone(&self.failures) as _;
         let connector = self.environment.plaintext_connector().with_observer(observer);
         match self.listeners.get(name) {

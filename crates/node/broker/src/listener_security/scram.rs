@@ -1,7 +1,7 @@
 //! SCRAM credentials of users and delegation tokens, from the metadata that the node has applied.
 
-use crate::clock::Clock;
-use crate::metadata_cache::MetadataCache;
+use context::clock::Clock;
+use context::metadata_cache::MetadataCache;
 use metadata::image::{self, MetadataImage, token_lifetime_ms};
 use protocol::ids::Offset;
 use protocol::sync::lock;

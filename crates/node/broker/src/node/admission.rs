@@ -10,10 +10,10 @@
 //!
 //! Departure from Kafka, which makes none of these checks.
 
-use crate::controller::describe_quorum_request;
-use crate::metadata_log::MetadataLog;
 use crate::node_context::NodeContext;
 use config::BrokerConfig;
+use context::metadata_log::MetadataLog;
+use controller::describe_quorum_request;
 use protocol::ErrorCode;
 use protocol::generated::DescribeQuorumResponse;
 use protocol::ids::Offset;

@@ -1,26 +1,26 @@
 //! The part of a node that holds partitions, while it runs and as it stops.
 
-use crate::background_tasks::BackgroundTasks;
 use crate::broker::Broker;
-use crate::lifecycle::BrokerLifecycle;
-use crate::partitions::{LogReporter, Partitions};
-use crate::replication::Replication;
+use context::background_tasks::BackgroundTasks;
+use controller::lifecycle::BrokerLifecycle;
 use net::server::Server;
+use partitions::replication::Replication;
+use partitions::{LogReporter, Partitions};
 use std::sync::Arc;
 use std::time::Duration;
 use tracing::{info, warn};
 
 /// A broker that serves.
-pub(super) struct BrokerHalf {
-    pub(super) lifecycle: Arc<BrokerLifecycle>,
+pub struct BrokerHalf {
+    pub lifecycle: Arc<BrokerLifecycle>,
     pub(super) servers: Vec<Server>,
-    pub(super) replication: Replication,
+    pub replication: Replication,
     pub(super) mover: BackgroundTasks,
     pub(super) reporter: LogReporter,
     pub(super) upkeep: BackgroundTasks,
     pub(super) scrubbing: BackgroundTasks,
     pub(super) tiering: BackgroundTasks,
-    pub(super) broker: Arc<Broker>,
+    pub broker: Arc<Broker>,
 }
 
 /// A broker that has answered everything, with its logs open.

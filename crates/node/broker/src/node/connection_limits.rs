@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: counting them (crate `net`).
 
-use crate::environment::Environment;
 use config::NetworkConfig;
+use context::environment::Environment;
 use net::request_context::ListenerName;
 use net::server::{Allowance, ConnectionLimits, ConnectionRates, ListenerLimits};
 use net::transport::Transport;

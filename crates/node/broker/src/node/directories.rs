@@ -2,8 +2,8 @@
 //!
 //! Not the job of this module: formatting them.
 
-use crate::random::Random;
 use config::BrokerConfig;
+use context::random::Random;
 use protocol::Uuid;
 use quorum::{LocationError, check_metadata_location, is_metadata_log_lost, make_metadata_private};
 use std::path::{Path, PathBuf};

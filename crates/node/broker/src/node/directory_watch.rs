@@ -8,8 +8,8 @@
 //!
 //! Invariant: a directory that had failed before the watch began is reported as well.
 
-use crate::fatal::Fatal;
-use crate::lifecycle::BrokerLifecycle;
+use context::fatal::Fatal;
+use controller::lifecycle::BrokerLifecycle;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use storage::directories::{LogDirectory, room_bytes};

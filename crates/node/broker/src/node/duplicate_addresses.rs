@@ -4,7 +4,7 @@
 //! Fenced brokers are ignored, because a replacement may take over the address of a stopped broker.
 //! A conflict is logged when it begins or changes.
 
-use crate::metadata_follower::MetadataPublisher;
+use context::metadata_follower::MetadataPublisher;
 use metadata::image::{MetadataDelta, MetadataImage};
 use net::BoxFuture;
 use net::transport::Address;

@@ -3,10 +3,10 @@
 use super::admission::AdmissionError;
 use super::connection_limits::UnknownHost;
 use super::directories::DirectoriesError;
-use crate::fatal::FatalError;
-use crate::lifecycle::LifeIsOver;
 use crate::listener_security::SecurityError;
-use crate::metadata_records::MetadataLogError;
+use context::fatal::FatalError;
+use context::metadata_records::MetadataLogError;
+use controller::lifecycle::LifeIsOver;
 use net::transport::Address;
 use quorum::OpenError;
 use std::io;

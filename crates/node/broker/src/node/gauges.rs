@@ -3,16 +3,16 @@
 //! Not the job of this module: replicas and logs, the cluster, groups; they are sources themselves.
 
 use crate::broker::Broker;
-use crate::lifecycle::Membership;
-use crate::telemetry::Exposition;
-use crate::telemetry::GaugeSource;
-use crate::telemetry::families;
 use config::ServedVersions;
+use context::telemetry::Exposition;
+use context::telemetry::GaugeSource;
+use context::telemetry::families;
+use controller::lifecycle::Membership;
 use std::sync::Arc;
 
 /// Gauges of one broker.
 #[derive(Debug)]
-pub(super) struct BrokerGauges(pub(super) Arc<Broker>);
+pub struct BrokerGauges(pub Arc<Broker>);
 
 impl GaugeSource for BrokerGauges {
     fn collect(&self, exposition: &mut Exposition) {

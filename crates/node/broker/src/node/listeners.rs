@@ -7,8 +7,8 @@
 
 use super::StartError;
 use super::connection_limits::{Callers, NodeLimits};
-use crate::environment::Environment;
 use config::{AdvertisedListener, BrokerConfig, Listener};
+use context::environment::Environment;
 use net::frame_budget::FrameBudget;
 use net::request_context::ListenerName;
 use net::server::{ListenerSecurity, Server, ServerConfig, ServerParts, Service, TimeoutConfig};

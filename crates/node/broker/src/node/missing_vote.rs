@@ -1,7 +1,7 @@
 //! The log lines of a controller without a vote: a warning for each new reason, and a line when the
 //! controller votes again.
 
-use crate::clock::Clock;
+use context::clock::Clock;
 use quorum::Quorum;
 use std::sync::Weak;
 use std::time::Duration;

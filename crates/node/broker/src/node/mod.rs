@@ -49,18 +49,19 @@ pub use admission::AdmissionError;
 pub use condition::{Condition, ConditionWatch};
 pub use directories::{DirectoriesError, NodeDirectories};
 pub use error::StartError;
+pub use gauges::BrokerGauges;
 pub use listeners::BoundListener;
 pub use restore::{MetadataRestore, RestoreMetadataError, restore_metadata};
 
-use crate::controller::LocalController;
-use crate::environment::Environment;
-use crate::fatal::{FatalError, FatalErrors};
-use crate::metadata_follower::MetadataFollower;
-use crate::metadata_log::MetadataLog;
 use crate::node_context::{Identity, NodeContext};
-use crate::telemetry::Telemetry;
 use broker_half::BrokerHalf;
 use config::BrokerConfig;
+use context::environment::Environment;
+use context::fatal::{FatalError, FatalErrors};
+use context::metadata_follower::MetadataFollower;
+use context::metadata_log::MetadataLog;
+use context::telemetry::Telemetry;
+use controller::LocalController;
 use directory_watch::DirectoryWatch;
 use net::BoxFuture;
 use net::server::Server;
@@ -73,16 +74,16 @@ use storage::disk::Disk;
 
 /// A node that serves, as a broker, a controller or both.
 pub struct Node {
-    context: Arc<NodeContext>,
-    telemetry: Arc<Telemetry>,
+    pub context: Arc<NodeContext>,
+    pub telemetry: Arc<Telemetry>,
     listeners: Vec<BoundListener>,
     controller_servers: Vec<Server>,
     metrics: Option<MetricsEndpoint>,
     watch: DirectoryWatch,
     follower: MetadataFollower,
-    broker: Option<BrokerHalf>,
-    controller: Option<LocalController>,
-    metadata_log: MetadataLog,
+    pub broker: Option<BrokerHalf>,
+    pub controller: Option<LocalController>,
+    pub metadata_log: MetadataLog,
     failures: FatalErrors,
     has_failed: bool,
     /// The reason why the broker of a combined node was not started.
@@ -185,6 +186,3 @@ impl fmt::Debug for Node {
         formatter.debug_struct("Node").field("listeners", &self.listeners).finish_non_exhaustive()
     }
 }
-
-#[cfg(test)]
-mod tests;

@@ -5,8 +5,8 @@
 //!
 //! Invariant: the metadata log is not changed unless the backup could be replayed.
 
-use crate::metadata_records::{MetadataLogError, read_snapshot, replay_batch};
 use config::BrokerConfig;
+use context::metadata_records::{MetadataLogError, read_snapshot, replay_batch};
 use metadata::VersionedRecord;
 use metadata::image::MetadataReader;
 use metadata::restore::{self, RestoreError};

@@ -2,14 +2,14 @@
 //!
 //! Not the job of this module: reading and checking the keys.
 
-use crate::controller::ControllerSettings;
-use crate::environment::Environment;
-use crate::lifecycle::LifecycleSettings;
-use crate::partitions::{PartitionSettings, UpkeepSettings};
 use config::{AdvertisedListener, BrokerConfig};
+use context::environment::Environment;
+use controller::ControllerSettings;
+use controller::lifecycle::LifecycleSettings;
 use metadata::controller::SessionRules;
 use net::connector::Connector;
 use net::transport::Address;
+use partitions::{PartitionSettings, UpkeepSettings};
 use protocol::Uuid;
 use quorum::{ObserverOptions, QuorumLogConfig, QuorumOptions, VoterOptions};
 use raft::{Endpoint, ReplicaKey, SnapshotRetention, Timeouts, Voter, VoterSet};

@@ -11,26 +11,26 @@ use super::publisher::NodePublisher;
 use super::start_broker::other_cluster;
 use super::{Node, NodeDirectories, StartError, missing_vote, settings};
 use crate::api::{DirectoryShares, NodeService};
-use crate::authorisation::Authorizer;
 use crate::client_telemetry::ClientTelemetry;
-use crate::controller::{
-    ControllerChannel, ControllerParts, LocalController, RemoteController, read_bootstrap_records,
-};
-use crate::effective_config::EffectiveConfig;
-use crate::environment::Environment;
-use crate::fatal::{Fatal, FatalErrors};
-use crate::lifecycle::BrokerLifecycle;
 use crate::listener_security::NodeSecurity;
-use crate::metadata_cache::MetadataCache;
-use crate::metadata_follower::{FollowerParts, MetadataFollower, MetadataPublisher};
-use crate::metadata_log::MetadataLog;
 use crate::node_context::{ControllerNode, Identity, NodeContext};
-use crate::quotas::ClientQuotas;
-use crate::telemetry::gauges::{
+use config::{AdvertisedListener, BrokerConfig};
+use context::authorisation::Authorizer;
+use context::effective_config::EffectiveConfig;
+use context::environment::Environment;
+use context::fatal::{Fatal, FatalErrors};
+use context::metadata_cache::MetadataCache;
+use context::metadata_follower::{FollowerParts, MetadataFollower, MetadataPublisher};
+use context::metadata_log::MetadataLog;
+use context::quotas::ClientQuotas;
+use context::telemetry::gauges::{
     ControllerGauges, MetadataGauges, ProcessGauges, QuorumGauges, WorkerGauges,
 };
-use crate::telemetry::{BrokerState, CatchUp, Telemetry};
-use config::{AdvertisedListener, BrokerConfig};
+use context::telemetry::{BrokerState, CatchUp, Telemetry};
+use controller::lifecycle::BrokerLifecycle;
+use controller::{
+    ControllerChannel, ControllerParts, LocalController, RemoteController, read_bootstrap_records,
+};
 use metadata::image::{ConfigResource, MetadataImage};
 use net::connector::Connector;
 use net::server::{Server, Service};

@@ -5,9 +5,9 @@
 
 use super::Node;
 use crate::broker::Broker;
-use crate::fatal::FatalErrors;
-use crate::lifecycle::BrokerLifecycle;
-use crate::telemetry::BrokerState;
+use context::fatal::FatalErrors;
+use context::telemetry::BrokerState;
+use controller::lifecycle::BrokerLifecycle;
 use quorum::Quorum;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;

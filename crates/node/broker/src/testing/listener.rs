@@ -1,7 +1,7 @@
 //! A listener in memory that brings requests to a broker, and clients of it.
 
 use crate::api::{DirectoryShares, NodeService, Served};
-use crate::environment::Environment;
+use context::environment::Environment;
 use net::frame_budget::FrameBudget;
 use net::request_connection::{RequestConnection, RequestConnectionOptions};
 use net::request_context::{ConnectionContext, ListenerName};

@@ -1,35 +1,35 @@
 //! A broker with topics, without a controller, and a client of it: for tests of handlers.
 
 use crate::api::ListenerKind;
-use crate::authorisation::Authorizer;
 use crate::broker::Broker;
-use crate::controller::ControllerChannel;
-use crate::coordinators::groups::Groups;
-use crate::effective_config::TopicConfigs;
-use crate::environment::Environment;
-use crate::lifecycle::Certainty;
-use crate::loggers::{LogLevel, Loggers, ROOT_LOGGER};
 use crate::node_context::ControllerNode;
-use crate::partitions::{
-    AppliedReplicas, ElectedReplica, LocalPartition, PartitionParts, PartitionSettings, Partitions,
-    ProduceAppend,
-};
-use crate::quotas::{Quotas, Usage};
-use crate::telemetry::Telemetry;
-use crate::testing::acls::Rights;
 use crate::testing::broker::{BrokerParts, broker};
-use crate::testing::control_plane::{NODE, idle_quorum};
-use crate::testing::environment::{StoppedClock, environment};
 use crate::testing::listener::{Events, Listener};
-use crate::testing::partitions::{apply, load_logs, log_bytes, partition_parts, produce};
-use crate::testing::records;
-pub(crate) use crate::testing::records::topic;
 use config::{BrokerConfig, CompactionSettings, TopicConfig};
+use context::authorisation::Authorizer;
+use context::effective_config::TopicConfigs;
+use context::environment::Environment;
+use context::loggers::{LogLevel, Loggers, ROOT_LOGGER};
+use context::quotas::{Quotas, Usage};
+use context::telemetry::Telemetry;
+use context::testing::acls::Rights;
+use context::testing::environment::{StoppedClock, environment};
+use context::testing::records;
+pub(crate) use context::testing::records::topic;
+use controller::ControllerChannel;
+use controller::lifecycle::Certainty;
+use controller::testing::{NODE, idle_quorum};
+use coordination::coordinators::groups::Groups;
 use coordinator::Coordinator;
 use metadata::image::{MetadataDelta, MetadataImage};
 use net::byte_budget::ByteBudget;
 use net::request_connection::{RequestConnection, RequestError, ResponseBytes};
 use net::request_context::RequestContext;
+use partitions::testing::{apply, load_logs, log_bytes, partition_parts, produce};
+use partitions::{
+    AppliedReplicas, ElectedReplica, LocalPartition, PartitionParts, PartitionSettings, Partitions,
+    ProduceAppend,
+};
 use protocol::api_key::Request;
 use protocol::compression::{Compression, Compressor, Decompressor};
 use protocol::generated::ListGroupsRequest;

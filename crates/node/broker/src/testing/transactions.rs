@@ -4,7 +4,7 @@ use crate::api::{Call, Handler, HandlerFuture, ListenerKind, Served};
 use crate::node_context::NodeContext;
 use crate::testing::listener::Listener;
 use crate::testing::node::{Node, batch_from};
-use crate::testing::records;
+use context::testing::records;
 use metadata::features::TRANSACTION_VERSION;
 use metadata::topic_names::TRANSACTION_STATE;
 use protocol::generated::add_partitions_to_txn_response::{

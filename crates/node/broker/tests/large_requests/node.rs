@@ -2,13 +2,13 @@
 //! is large compared with the entry of a request that names it.
 
 use crate::values::{CLUSTER_ID, GROUP, Known, OTHER_BROKER, TOPIC, TRANSACTIONAL_ID, long_string};
-use broker::clock::Clock;
-use broker::environment::Environment;
-use broker::findings::Findings;
-use broker::loggers::NoLoggers;
 use broker::node::{Node, NodeDirectories};
-use broker::random::Random;
 use config::{Base, BrokerConfig, Sources};
+use context::clock::Clock;
+use context::environment::Environment;
+use context::findings::Findings;
+use context::loggers::NoLoggers;
+use context::random::Random;
 use metadata::controller::bootstrap_records;
 use metadata::features::{MetadataVersion, default_levels};
 use net::request_connection::{RequestConnection, RequestConnectionOptions, ResponseBytes};

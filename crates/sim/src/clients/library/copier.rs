@@ -8,9 +8,9 @@ use crate::clients::ClientParts;
 use crate::clients::copier::{COPIES, SOURCE, copier_name};
 use crate::random::{self, happens};
 use crate::value::Value;
-use broker::random::Random;
 use client::consumer::{IsolationLevel, OffsetReset, SeekTo};
 use client::{Consumer, ConsumerRecord, Error, Producer, Record, Result, TopicPartition};
+use context::random::Random;
 use std::collections::BTreeMap;
 use std::time::Duration;
 

@@ -5,8 +5,8 @@ pub(crate) mod copier;
 pub(crate) mod producer;
 
 use super::{CLIENTS, ClientParts, PORT};
-use broker::random::Random;
 use client::Cluster;
+use context::random::Random;
 use std::sync::Arc;
 
 /// A cluster that connects on its first request, so that it can be created during a fault.

@@ -4,7 +4,7 @@ use super::counters::Counters;
 use super::host::Host;
 use crate::cluster::layout::{BROKERS, address};
 use crate::random::{between, happens};
-use broker::random::Random;
+use context::random::Random;
 use std::time::Duration;
 use streams::BoxError;
 use tokio::time::{Instant, sleep};

@@ -6,8 +6,8 @@
 use crate::clients::{ClientParts, library};
 use crate::cluster::machines::LiveTransport;
 use crate::random::{between, happens};
-use broker::random::Random;
 use client::Cluster;
+use context::random::Random;
 use protocol::sync::lock;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::atomic::{AtomicBool, Ordering};

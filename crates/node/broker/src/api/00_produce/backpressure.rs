@@ -9,8 +9,8 @@
 
 use super::produced::CUT_OFF_CHECK_INTERVAL;
 use crate::broker::Broker;
-use crate::partitions::{Ack, LocalPartition, ProduceAppend, ProduceFailure, Room};
 use net::request_context::RequestContext;
+use partitions::{Ack, LocalPartition, ProduceAppend, ProduceFailure, Room};
 use protocol::ErrorCode;
 use std::pin::pin;
 use std::time::Duration;

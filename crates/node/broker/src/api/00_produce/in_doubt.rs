@@ -7,8 +7,8 @@
 //! it was reassigned or has abdicated.
 
 use crate::broker::Broker;
-use crate::broker_peers::debugging_fetch;
-use crate::replication::fetch_result;
+use context::broker_peers::debugging_fetch;
+use partitions::replication::fetch_result;
 use protocol::generated::FetchResponse;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::ids::BrokerId;

@@ -1,9 +1,9 @@
-//! Keeps later batches of a producer behind its first one ([`crate::producers::first_batches`]).
+//! Keeps later batches of a producer behind its first one ([`coordination::producers::first_batches`]).
 
 use super::backpressure::NO_ROOM;
 use crate::broker::Broker;
-use crate::partitions::LocalPartition;
-use crate::producers::first_batches::BatchSeries;
+use coordination::producers::first_batches::BatchSeries;
+use partitions::LocalPartition;
 use protocol::ErrorCode;
 
 /// The place of a batch among those of its producer.

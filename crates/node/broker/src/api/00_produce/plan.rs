@@ -4,14 +4,14 @@
 
 use super::order::BatchPosition;
 use crate::api::{Call, Unanswerable};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::partitions::{LocalPartition, ProduceFailure};
-use crate::producers::first_batches::{BatchSeries, NamedTopic};
-use crate::producers::verification::TransactionSupport;
+use context::authorisation::{Operation, Resource};
+use coordination::producers::first_batches::{BatchSeries, NamedTopic};
+use coordination::producers::verification::TransactionSupport;
 use coordinator::transactions::Producer;
 use metadata::image::{MetadataImage, TopicImage};
 use metadata::topic_names::is_internal;
+use partitions::{LocalPartition, ProduceFailure};
 use protocol::generated::ProduceRequest;
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::ids::{ProducerEpoch, ProducerId};

@@ -4,11 +4,11 @@ use super::in_doubt::is_committed;
 use crate::api::leader_hints::{Leader, LeaderHints, Node};
 use crate::api::{Unanswerable, answer};
 use crate::broker::Broker;
-use crate::partitions::{PendingAck, ProduceFailure};
-use crate::quotas::{Usage, throttle_time_ms};
+use context::quotas::{Usage, throttle_time_ms};
 use net::request_context::RequestContext;
 use net::server::{Answer, Outcome as ServerOutcome};
 use net::timers::Sleep;
+use partitions::{PendingAck, ProduceFailure};
 use protocol::generated::ProduceResponse;
 use protocol::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,

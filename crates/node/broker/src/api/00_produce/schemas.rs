@@ -7,7 +7,7 @@
 use super::backpressure::NO_ROOM;
 use super::plan::{Plan, PlannedAppend};
 use crate::broker::Broker;
-use crate::partitions::ProduceFailure;
+use partitions::ProduceFailure;
 use protocol::ErrorCode;
 use protocol::records::{BatchError, ProduceError, StoredBatches};
 use std::time::Duration;

@@ -1,13 +1,13 @@
 //! Produce against a broker over a simulated disk, in virtual time.
 
-use crate::fetch_sessions::SessionCounts;
-use crate::testing::control_plane::NODE;
 use crate::testing::node::{
     COMPACTED, Node, STAMPED, T, WALL_MS, batch, batch_from, compressed, message_set,
 };
-use crate::testing::partitions::follower_fetch;
-use crate::testing::records;
 use crate::testing::transactions::transactional_batch;
+use context::testing::environment::NODE;
+use context::testing::records;
+use partitions::fetch_sessions::SessionCounts;
+use partitions::testing::follower_fetch;
 use protocol::compression::{Codec, Compression, Decompressor};
 use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::generated::produce_response::{
@@ -188,7 +188,7 @@ async fn all_replicas_in_sync_are_waited_for_without_the_bytes_of_the_request() 
         while node.partition(T, 1).log().log_end_offset() == Offset(0) {
             tokio::task::yield_now().await;
         }
-        let limits = crate::partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
+        let limits = partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
         partition.read_for_follower(&follower_fetch(1), limits).await.unwrap();
     };
     let (answer, ()) = tokio::join!(answering, replicating);
@@ -251,7 +251,7 @@ async fn a_leader_that_is_cut_off_sends_producers_to_the_next_one() {
     assert!(leaders.clone().all(|(leader, _)| leader != NODE), "{topic:?}");
     assert!(leaders.into_iter().any(|leader| leader == (-1, ErrorCode::LEADER_NOT_AVAILABLE)));
     // Only the controller is away while others copy.
-    let limits = crate::partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
+    let limits = partitions::ReadLimits { size_max: 1_000, at_least_one_batch: true };
     node.partition(T, 3).read_for_follower(&follower_fetch(0), limits).await.unwrap();
     let sent = ProduceRequest { timeout_ms: 1_500, ..sent };
     let answer = node.send(9, &sent).await;

@@ -6,8 +6,8 @@
 //! metadata.
 
 use crate::broker::Broker;
-use crate::partitions::ProduceFailure;
-use crate::producers::verification::{NamedPartition, Question, TransactionSupport};
+use coordination::producers::verification::{NamedPartition, Question, TransactionSupport};
+use partitions::ProduceFailure;
 use protocol::ErrorCode;
 use std::sync::Arc;
 use storage::producer_state::{GuardedTransaction, TransactionalWrite};

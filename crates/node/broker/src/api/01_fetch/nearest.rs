@@ -55,7 +55,7 @@ mod tests {
     fn image() -> MetadataImage {
         let mut image = MetadataImage::default();
         for (id, rack) in [(1, "a"), (2, "b"), (3, "b"), (4, "c")] {
-            let mut record = crate::testing::records::broker(id);
+            let mut record = context::testing::records::broker(id);
             if let MetadataRecord::RegisterBroker(broker) = &mut record {
                 broker.rack = Some(rack.to_owned());
             }

@@ -1,8 +1,8 @@
 //! The parameters of a Fetch request.
 
 use crate::api::{Call, Unanswerable};
-use crate::broker_peers::DEBUGGING_REPLICA_ID;
-use crate::fetch_sessions::{
+use context::broker_peers::DEBUGGING_REPLICA_ID;
+use partitions::fetch_sessions::{
     PartitionKey, PartitionRequest, Replica, RequestedPartition, SessionRequest, TopicKey,
 };
 use protocol::Uuid;

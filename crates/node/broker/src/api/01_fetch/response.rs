@@ -6,10 +6,10 @@ use super::round::{Part, Round};
 use super::targets::Target;
 use crate::api::leader_hints::{Leader, LeaderHints, Node};
 use crate::api::{Call, Unanswerable};
-use crate::fetch_sessions::{AnsweredPartition, PartitionKey, SessionAnswer, TopicKey};
-use crate::quotas::{Usage, throttle_time_ms};
+use context::quotas::{Usage, throttle_time_ms};
 use net::file_slice::FileSlice;
 use net::server::{Answer, Fetcher, Handled, Outcome, Reply};
+use partitions::fetch_sessions::{AnsweredPartition, PartitionKey, SessionAnswer, TopicKey};
 use protocol::generated::fetch_request::FetchPartition;
 use protocol::generated::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,

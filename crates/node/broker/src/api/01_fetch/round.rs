@@ -1,8 +1,8 @@
 //! The results of a fetch so far: one part for each partition, and their totals.
 
 use super::targets::Target;
-use crate::partitions::{Download, Found, PartitionRead};
 use net::file_slice::FileSlice;
+use partitions::{Download, Found, PartitionRead};
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, Offset};
 use replica::{EpochEnd, ReadBounds};

@@ -1,11 +1,11 @@
 //! The partitions of this node that a fetch reads, and the errors of those that it cannot read.
 
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
-use crate::fetch_sessions::{FetchContext, RequestedPartition, TopicKey};
-use crate::partitions::LocalPartition;
+use context::authorisation::{Operation, Resource};
 use metadata::image::{MetadataImage, TopicImage};
 use net::request_context::RequestContext;
+use partitions::LocalPartition;
+use partitions::fetch_sessions::{FetchContext, RequestedPartition, TopicKey};
 use protocol::ErrorCode;
 use std::sync::Arc;
 use storage::directories::TopicIdPartition;

@@ -10,8 +10,8 @@ use crate::testing::node::{
     CONVERTED_BYTES_MAX, FETCH_BYTES_MAX, Node, SHORT, T, WALL_MS, batch, batch_from, compressed,
     partition, topic,
 };
-use crate::testing::records::{broker, election};
 use config::{BrokerConfig, ReplicaSelector};
+use context::testing::records::{broker, election};
 use net::request_connection::ResponseBytes;
 use protocol::compression::{Codec, Compression, Compressor, Decompressor};
 use protocol::generated::FetchRequest;

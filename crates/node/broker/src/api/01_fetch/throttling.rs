@@ -6,7 +6,7 @@
 use super::reading::Fetch;
 use super::request::Reader;
 use super::round::{Part, Round};
-use crate::partitions::LocalPartition;
+use partitions::LocalPartition;
 use protocol::ids::BrokerId;
 use std::future::pending;
 

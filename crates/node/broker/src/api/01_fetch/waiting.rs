@@ -6,7 +6,7 @@
 use super::reading::{Fetch, Visit};
 use super::round::{Part, Round};
 use super::targets::{Target, add_targets};
-use crate::partitions::{RecordsListener, RecordsWait};
+use partitions::{RecordsListener, RecordsWait};
 use replica::Isolation;
 use std::sync::Arc;
 

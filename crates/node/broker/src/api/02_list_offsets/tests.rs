@@ -1,7 +1,7 @@
 //! ListOffsets against a broker over a simulated disk, in virtual time.
 
 use crate::testing::node::{Node, SHORT, T, WALL_MS, batch_from};
-use crate::testing::records::election;
+use context::testing::records::election;
 use protocol::ErrorCode;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::generated::list_offsets_response::ListOffsetsPartitionResponse;

@@ -1,8 +1,8 @@
 //! Metadata against a broker over a simulated disk.
 
-use crate::testing::control_plane::NODE;
 use crate::testing::node::{COMPACTED, ELSEWHERE, Node, T};
-use crate::testing::records::fenced;
+use context::testing::environment::NODE;
+use context::testing::records::fenced;
 use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::{ApiVersionsRequest, MetadataRequest};
 use protocol::ids::BrokerId;

@@ -1,8 +1,8 @@
 //! Deletions over a connection: what each partition is answered.
 
-use crate::testing::control_plane::NODE;
 use crate::testing::node::{COMPACTED, Node, T};
-use crate::testing::records;
+use context::testing::environment::NODE;
+use context::testing::records;
 use protocol::ErrorCode;
 use protocol::generated::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use protocol::generated::metadata::{

@@ -1,7 +1,7 @@
 //! OffsetForLeaderEpoch against a broker over a simulated disk, in virtual time.
 
 use crate::testing::node::{Node, T};
-use crate::testing::records::election;
+use context::testing::records::election;
 use protocol::ErrorCode;
 use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,

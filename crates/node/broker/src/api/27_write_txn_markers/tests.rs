@@ -14,10 +14,10 @@ use protocol::{ErrorCode, Uuid};
 use storage::log::AppendOrigin;
 use tokio::time::Instant;
 
-use crate::testing::control_plane::NODE;
 use crate::testing::node::{Node, T, batch_from, partition};
-use crate::testing::records;
 use crate::testing::transactions::transactional_batch;
+use context::testing::environment::NODE;
+use context::testing::records;
 
 const PRODUCER: i64 = 7;
 const SLOW: Uuid = Uuid::from_u128(800);

@@ -11,8 +11,8 @@ use protocol::generated::{OffsetFetchRequest, TxnOffsetCommitRequest, WriteTxnMa
 use protocol::{ErrorCode, Uuid};
 
 use crate::testing::node::{Node, T};
-use crate::testing::requests::offset_fetch_group;
 use crate::testing::transactions::ScriptedCoordinator;
+use context::testing::requests::offset_fetch_group;
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 /// Commits an offset for partition 0 of a topic in a transaction of producer 7.

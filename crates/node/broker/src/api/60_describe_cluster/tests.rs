@@ -1,8 +1,8 @@
 //! DescribeCluster against listeners of both kinds, over a broker on a simulated disk.
 
 use super::*;
-use crate::testing::control_plane::CLUSTER;
 use crate::testing::node::Node;
+use controller::testing::CLUSTER;
 use metadata::features::METADATA_VERSION;
 use protocol::generated::metadata::register_controller_record::ControllerEndpoint;
 use protocol::generated::metadata::{FeatureLevelRecord, MetadataRecord, RegisterControllerRecord};

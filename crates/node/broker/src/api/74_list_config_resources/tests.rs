@@ -1,7 +1,7 @@
 //! ListConfigResources against a broker over a simulated disk.
 
 use crate::testing::node::Node;
-use crate::testing::records::config_record;
+use context::testing::records::config_record;
 use metadata::image::ResourceKind;
 use protocol::ErrorCode;
 use protocol::generated::ListConfigResourcesRequest;

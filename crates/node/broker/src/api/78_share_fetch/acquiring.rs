@@ -13,8 +13,8 @@ use storage::directories::TopicIdPartition;
 
 use crate::api::share_sessions::{Resolver, is_led_elsewhere};
 use crate::broker::Broker;
-use crate::partitions::{LocalPartition, ReadLimits, RecordsWait};
-use crate::shares::{Acquired, LedShare, Polled, Session, ShareRead, Watchlist};
+use coordination::shares::{Acquired, LedShare, Polled, Session, ShareRead, Watchlist};
+use partitions::{LocalPartition, ReadLimits, RecordsWait};
 
 /// A share fetch in progress.
 pub(super) struct ShareFetch {

@@ -15,8 +15,8 @@ use crate::api::Unanswerable;
 use crate::api::leader_hints::LeaderHints;
 use crate::api::share_groups::message_of;
 use crate::api::share_sessions::{by_topic, leader_hint};
-use crate::quotas::{Usage, throttle_time_ms};
-use crate::shares::{AcknowledgeFailure, Acquired};
+use context::quotas::{Usage, throttle_time_ms};
+use coordination::shares::{AcknowledgeFailure, Acquired};
 
 impl ShareFetch {
     pub(super) fn respond(

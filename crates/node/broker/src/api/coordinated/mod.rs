@@ -24,8 +24,8 @@ use tokio::sync::oneshot;
 use tokio::sync::oneshot::error::RecvError;
 
 use crate::api::{self, Call, Unanswerable, answer};
-use crate::authorisation::{Operation, Resource};
 use crate::broker::Broker;
+use context::authorisation::{Operation, Resource};
 
 /// The sender of a request, in the terms of the coordinator.
 #[derive(Debug, Clone)]

@@ -3,10 +3,10 @@
 use super::{KEPT, LIMITED, RETENTION_BYTES, Run, SECOND, partitions};
 use crate::clients::library::{self, copier::is_pending};
 use crate::random::{between, happens};
-use broker::random::Random;
 use client::admin::OffsetSpec;
 use client::consumer::{IsolationLevel, OffsetReset, SeekTo};
 use client::{Admin, Consumer, ConsumerRecord, Error, ErrorCode, Producer, Record, TopicPartition};
+use context::random::Random;
 use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;

@@ -1,9 +1,9 @@
 //! Idle partitions of a session are not read, and every change of one still reaches the client.
 
 use super::*;
-use crate::authorisation::{Operation, Resource};
-use crate::testing::acls::allow;
 use crate::testing::node::LAG_MS_MAX;
+use context::authorisation::{Operation, Resource};
+use context::testing::acls::allow;
 use protocol::generated::fetch_request::ForgottenTopic;
 use protocol::ids::Offset;
 

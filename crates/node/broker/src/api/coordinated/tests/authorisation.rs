@@ -8,10 +8,10 @@ use protocol::generated::{
 };
 
 use super::node::{Node, TOPIC};
-use crate::authorisation::Operation::{Describe, IdempotentWrite, Read, Write};
-use crate::authorisation::Resource::{Cluster, Group, Topic};
-use crate::testing::acls::{allow, deny};
-use crate::testing::log::CapturedLog;
+use context::authorisation::Operation::{Describe, IdempotentWrite, Read, Write};
+use context::authorisation::Resource::{Cluster, Group, Topic};
+use context::testing::acls::{allow, deny};
+use context::testing::log::CapturedLog;
 
 #[tokio::test(start_paused = true)]
 async fn an_idempotent_producer_needs_write_on_any_topic_or_idempotent_write() {

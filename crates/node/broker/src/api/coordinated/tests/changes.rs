@@ -5,7 +5,7 @@ use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::{CreateTopicsRequest, MetadataRequest};
 
 use super::node::Node;
-use crate::testing::control_plane::topic;
+use controller::testing::topic;
 
 #[tokio::test(start_paused = true)]
 async fn a_client_finds_what_it_has_just_created() {

@@ -6,7 +6,7 @@ use protocol::generated::sync_group_request::SyncGroupRequestAssignment;
 use protocol::generated::{HeartbeatRequest, LeaveGroupRequest, SyncGroupRequest};
 
 use super::node::Node;
-use crate::testing::requests::join_request;
+use context::testing::requests::join_request;
 
 fn sync(version: i16, group_id: &str, member_id: &str) -> SyncGroupRequest {
     SyncGroupRequest {

@@ -15,18 +15,18 @@ use protocol::ids::{BrokerId, Offset};
 use protocol::{ErrorCode, Uuid};
 
 use crate::broker::Broker;
-use crate::coordinators::groups::Groups;
-use crate::coordinators::transactions::Transactions;
-use crate::lifecycle::BrokerLifecycle;
-use crate::metadata_follower::MetadataPublisher;
-use crate::partitions::{PartitionParts, Partitions};
-use crate::quotas::Unlimited;
-use crate::testing::acls::Rights;
 use crate::testing::broker::{BrokerParts, broker};
-use crate::testing::control_plane::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
 use crate::testing::listener::Listener;
-use crate::testing::partitions::{load_logs, partition_parts};
+use context::metadata_follower::MetadataPublisher;
+use context::quotas::Unlimited;
+use context::testing::acls::Rights;
+use controller::lifecycle::BrokerLifecycle;
+use controller::testing::{ControlPlane, NODE, Options, formatted_disk, pass, topic};
+use coordination::coordinators::groups::Groups;
+use coordination::coordinators::transactions::Transactions;
 use metadata::topic_names::CONSUMER_OFFSETS;
+use partitions::testing::{load_logs, partition_parts};
+use partitions::{PartitionParts, Partitions};
 
 /// A topic of two partitions that groups consume.
 pub(super) const TOPIC: &str = "t";

@@ -1,9 +1,0 @@
-//! The coordinators of a node. `runtime` runs one shard for each partition of an internal topic
-//! that the node leads; `groups`, `transactions` and `share_state` connect the cores of the crate
-//! `coordinator` to it.
-
-mod durations;
-pub(crate) mod groups;
-mod runtime;
-pub(crate) mod share_state;
-pub(crate) mod transactions;

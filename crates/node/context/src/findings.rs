@@ -1,0 +1,170 @@
+//! Problems that only this node can see, such as a damaged segment, for `klamm cluster health`.
+//!
+//! A part of the node calls `environment.findings.raise` and keeps the guard while the problem
+//! lasts. Tools read the findings with DescribeConfigs, as the read-only broker key `KEY`, so
+//! Kafka's protocol is unchanged. The totals of tiered storage are read in the same way.
+//!
+//! Invariant: a report is bounded, however many partitions are affected.
+
+use std::collections::BTreeMap;
+use std::sync::{Arc, Mutex};
+
+use protocol::sync::lock;
+use serde_json::json;
+
+/// A request that names this key gets one entry per finding, with a JSON object as its value.
+pub const KEY: &str = "klamm.findings";
+/// A request that names this key gets one JSON object, if the broker has tiered storage.
+pub const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
+// The checks that are about an application.
+pub const QUEUE_BLOCKED: &str = "queue-blocked";
+pub const DEAD_LETTERS_DROPPED: &str = "dead-letters-dropped";
+/// The most findings that are reported per check; the others are counted.
+const REPORTED_COUNT_MAX: usize = 20;
+// These two limits keep a value within the 32,767 bytes of a string.
+const PARTITION_COUNT_MAX: usize = 50;
+const TEXT_BYTES_MAX: usize = 1000;
+
+/// A problem, and what the operator should do about it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Finding {
+    /// A stable name for scripts, listed in docs/operate/health.md.
+    pub check: &'static str,
+    /// Whether clients are failing or blocked; otherwise the finding is a warning.
+    pub is_critical: bool,
+    /// Whole sentences that name the broker.
+    pub message: String,
+    pub next_step: String,
+    /// Topic names and partition indexes.
+    pub partitions: Vec<(String, i32)>,
+}
+
+/// The totals over the tiered partitions that a broker leads.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct TierUsage {
+    pub partition_count: u64,
+    pub local_bytes: u64,
+    pub remote_bytes: u64,
+    pub upload_lag_bytes: u64,
+    pub upload_lag_segment_count: u64,
+}
+
+/// The current findings of a node; clones share them.
+#[derive(Debug, Clone, Default)]
+pub struct Findings {
+    raised: Arc<Mutex<BTreeMap<u64, Finding>>>,
+    tier_usage: Arc<Mutex<Option<TierUsage>>>,
+}
+
+/// Withdraws its finding when it is dropped.
+#[derive(Debug)]
+#[must_use]
+pub struct RaisedFinding {
+    findings: Findings,
+    id: u64,
+}
+
+impl Findings {
+    pub fn raise(&self, finding: Finding) -> RaisedFinding {
+        let mut raised = lock(&self.raised);
+        let id = raised.last_key_value().map_or(0, |(id, _)| id + 1);
+        raised.insert(id, finding);
+        RaisedFinding { findings: self.clone(), id }
+    }
+
+    pub fn publish_tier_usage(&self, usage: TierUsage) {
+        *lock(&self.tier_usage) = Some(usage);
+    }
+
+    /// The value of [`TIER_USAGE_KEY`].
+    pub fn tier_usage_report(&self) -> Option<String> {
+        let usage = (*lock(&self.tier_usage))?;
+        let object = json!({
+            "partitionCount": usage.partition_count,
+            "localBytes": usage.local_bytes,
+            "remoteBytes": usage.remote_bytes,
+            "uploadLagBytes": usage.upload_lag_bytes,
+            "uploadLagSegmentCount": usage.upload_lag_segment_count,
+        });
+        Some(object.to_string())
+    }
+
+    /// The number of problems of the node itself.
+    pub fn count(&self) -> usize {
+        let is_own = |it: &&Finding| ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED].contains(&it.check);
+        lock(&self.raised).values().filter(is_own).count()
+    }
+
+    /// The findings, oldest first.
+    pub fn current(&self) -> Vec<Finding> {
+        lock(&self.raised).values().cloned().collect()
+    }
+
+    /// The values of [`KEY`].
+    pub fn report(&self) -> Vec<String> {
+        let mut by_check = BTreeMap::<_, Vec<Finding>>::new();
+        for finding in self.current() {
+            by_check.entry((finding.check, finding.is_critical)).or_default().push(finding);
+        }
+        for findings in by_check.values_mut().filter(|it| it.len() > REPORTED_COUNT_MAX) {
+            let omitted = findings.split_off(REPORTED_COUNT_MAX).len();
+            let last = &mut findings[REPORTED_COUNT_MAX - 1];
+            last.message = format!("{} The broker's log has {omitted} more.", last.message);
+        }
+        by_check.values().flatten().map(Finding::to_json).collect()
+    }
+}
+
+impl Finding {
+    fn to_json(&self) -> String {
+        let bounded = |text: &str| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned();
+        let partitions: Vec<_> = self.partitions.iter().take(PARTITION_COUNT_MAX).collect();
+        let object = json!({
+            "check": self.check,
+            "isCritical": self.is_critical,
+            "message": bounded(&self.message),
+            "nextStep": bounded(&self.next_step),
+            "partitions": partitions,
+        });
+        object.to_string()
+    }
+}
+
+impl Drop for RaisedFinding {
+    fn drop(&mut self) {
+        lock(&self.findings.raised).remove(&self.id);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_report_is_bounded_and_omits_withdrawn_findings() {
+        let findings = Findings::default();
+        let finding = Finding {
+            check: "damaged",
+            is_critical: false,
+            message: "Damaged.".to_owned(),
+            next_step: "\0".repeat(40_000),
+            partitions: vec![("t".repeat(249), i32::MAX); 1000],
+        };
+        let mut raised: Vec<_> = (0..25).map(|_| findings.raise(finding.clone())).collect();
+        let report = findings.report();
+        assert_eq!(report.len(), REPORTED_COUNT_MAX);
+        assert!(report.iter().all(|value| i16::try_from(value.len()).is_ok()));
+        assert!(report.last().unwrap().contains("5 more"));
+        raised.truncate(1);
+        assert_eq!(findings.report().len(), 1);
+    }
+
+    #[test]
+    fn the_usage_of_tiered_storage_is_reported_once_it_is_published() {
+        let findings = Findings::default();
+        assert_eq!(findings.tier_usage_report(), None);
+        findings.publish_tier_usage(TierUsage { remote_bytes: 7, ..TierUsage::default() });
+        assert!(findings.tier_usage_report().unwrap().contains(r#""remoteBytes":7"#));
+        assert_eq!((findings.count(), findings.report().len()), (0, 0));
+    }
+}

@@ -1,0 +1,49 @@
+//! Idle time of the threads that serve requests.
+//!
+//! Departure from Kafka: the same threads read from the network and handle requests, so Kafka's two
+//! gauges for network processors and request handlers have one value here.
+
+use super::GaugeSource;
+use super::growth::{Growth, ratio};
+use crate::clock::Clock;
+use crate::telemetry::families;
+use exposition::Exposition;
+use tokio::runtime::{Handle, RuntimeMetrics};
+
+/// Gauges of the workers of a runtime.
+pub struct WorkerGauges {
+    runtime: RuntimeMetrics,
+    clock: Clock,
+    busy_seconds: Growth<1>,
+}
+
+impl WorkerGauges {
+    /// Of the current runtime.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub fn new(clock: Clock) -> Self {
+        let runtime = Handle::current().metrics();
+        let busy_seconds = Growth::new(clock.now().monotonic_ms, [busy_seconds(&runtime)]);
+        Self { runtime, clock, busy_seconds }
+    }
+}
+
+impl GaugeSource for WorkerGauges {
+    fn collect(&self, exposition: &mut Exposition) {
+        let now_ms = self.clock.now().monotonic_ms;
+        let grown = self.busy_seconds.until(now_ms, [busy_seconds(&self.runtime)]);
+        // One worker is a spare for a hanging disk, and has no processor.
+        let worker_seconds = grown.seconds * (self.runtime.num_workers() - 1).max(1) as f64;
+        // A worker reports its time when it goes to sleep, so that some may belong to an earlier
+        // window.
+        let idle = 1.0 - ratio(grown.by[0], worker_seconds).clamp(0.0, 1.0);
+        exposition.sample(&families::NETWORK_PROCESSOR_IDLE, &[], idle);
+        exposition.sample(&families::REQUEST_HANDLER_IDLE, &[], idle);
+    }
+}
+
+fn busy_seconds(runtime: &RuntimeMetrics) -> f64 {
+    let busy = (0..runtime.num_workers()).map(|worker| runtime.worker_total_busy_duration(worker));
+    busy.map(|busy| busy.as_secs_f64()).sum()
+}

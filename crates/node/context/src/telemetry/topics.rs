@@ -1,0 +1,209 @@
+//! Traffic of topics: Kafka's `BrokerTopicMetrics`, for each topic and for all.
+//!
+//! Invariant: the metrics of a topic exist as long as its handle is held, and those of all topics
+//! never go back.
+
+use super::families;
+use exposition::{Exposition, Family};
+use net::sharded::Sharded;
+use protocol::sync::lock;
+use std::collections::BTreeMap;
+use std::fmt;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+
+/// Hands out the metrics of topics.
+#[derive(Default)]
+pub struct Topics {
+    shared: Arc<Shared>,
+}
+
+/// The metrics of one topic, for all of its partitions on this node.
+pub struct TopicMetrics {
+    name: Arc<str>,
+    counters: Sharded<Counters>,
+    shared: Arc<Shared>,
+}
+
+#[derive(Default)]
+struct Shared {
+    all: Sharded<Counters>,
+    by_name: Mutex<BTreeMap<Arc<str>, Weak<TopicMetrics>>>,
+}
+
+#[derive(Debug, Default)]
+struct Counters {
+    messages_in: AtomicU64,
+    bytes_in: AtomicU64,
+    bytes_out: AtomicU64,
+    bytes_rejected: AtomicU64,
+    produce_requests: AtomicU64,
+    failed_produce_requests: AtomicU64,
+    fetch_requests: AtomicU64,
+    failed_fetch_requests: AtomicU64,
+    share_fetches: AtomicU64,
+    failed_share_fetches: AtomicU64,
+    share_acknowledgements: AtomicU64,
+    failed_share_acknowledgements: AtomicU64,
+    replicated_in: AtomicU64,
+    replicated_out: AtomicU64,
+}
+
+type Part = fn(&Counters) -> &AtomicU64;
+
+static PARTS: [(&Family, Part); 8] = [
+    (&families::MESSAGES_IN, |counters| &counters.messages_in),
+    (&families::BYTES_IN, |counters| &counters.bytes_in),
+    (&families::BYTES_OUT, |counters| &counters.bytes_out),
+    (&families::BYTES_REJECTED, |counters| &counters.bytes_rejected),
+    (&families::PRODUCE_REQUESTS, |counters| &counters.produce_requests),
+    (&families::FAILED_PRODUCE_REQUESTS, |counters| &counters.failed_produce_requests),
+    (&families::FETCH_REQUESTS, |counters| &counters.fetch_requests),
+    (&families::FAILED_FETCH_REQUESTS, |counters| &counters.failed_fetch_requests),
+];
+
+/// Those that a topic has only once a share group has fetched from it.
+static SHARE_PARTS: [(&Family, Part); 4] = [
+    (&families::SHARE_FETCH_REQUESTS, |counters| &counters.share_fetches),
+    (&families::FAILED_SHARE_FETCH_REQUESTS, |counters| &counters.failed_share_fetches),
+    (&families::SHARE_ACKNOWLEDGE_REQUESTS, |counters| &counters.share_acknowledgements),
+    (&families::FAILED_SHARE_ACKNOWLEDGE_REQUESTS, |it| &it.failed_share_acknowledgements),
+];
+
+/// Those that Kafka has for all topics together only.
+static PARTS_OF_ALL: [(&Family, Part); 2] = [
+    (&families::REPLICATION_BYTES_IN, |counters| &counters.replicated_in),
+    (&families::REPLICATION_BYTES_OUT, |counters| &counters.replicated_out),
+];
+
+impl Topics {
+    /// The handle for a topic, to be kept as long as the node has partitions of it.
+    pub fn handle(&self, topic: &str) -> Arc<TopicMetrics> {
+        let mut by_name = lock(&self.shared.by_name);
+        if let Some(metrics) = by_name.get(topic).and_then(Weak::upgrade) {
+            return metrics;
+        }
+        let metrics = Arc::new(TopicMetrics {
+            name: topic.into(),
+            counters: Sharded::default(),
+            shared: Arc::clone(&self.shared),
+        });
+        by_name.insert(Arc::clone(&metrics.name), Arc::downgrade(&metrics));
+        metrics
+    }
+
+    pub(super) fn collect(&self, exposition: &mut Exposition) {
+        collect_counters(&PARTS, &self.shared.all, &[], exposition);
+        collect_counters(&SHARE_PARTS, &self.shared.all, &[], exposition);
+        collect_counters(&PARTS_OF_ALL, &self.shared.all, &[], exposition);
+        // The last handle of a topic, when dropped, takes the lock; so none is dropped under it.
+        let topics: Vec<_> = {
+            let by_name = lock(&self.shared.by_name);
+            by_name.values().filter_map(Weak::upgrade).collect()
+        };
+        for topic in topics {
+            let labels = [("topic", &*topic.name)];
+            collect_counters(&PARTS, &topic.counters, &labels, exposition);
+            if topic.counters.sum(|counters| &counters.share_fetches) > 0 {
+                collect_counters(&SHARE_PARTS, &topic.counters, &labels, exposition);
+            }
+        }
+    }
+}
+
+impl TopicMetrics {
+    /// Counts an append that a producer requests.
+    pub fn count_produce_request(&self) {
+        self.add(|counters| &counters.produce_requests, 1);
+    }
+
+    /// Counts an append that was refused or failed.
+    pub fn count_failed_produce(&self) {
+        self.add(|counters| &counters.failed_produce_requests, 1);
+    }
+
+    /// Counts bytes of batches that are too large.
+    pub fn count_rejected_bytes(&self, bytes: u64) {
+        self.add(|counters| &counters.bytes_rejected, bytes);
+    }
+
+    /// Counts appended batches of a producer.
+    pub fn count_append(&self, records: u64, bytes: u64) {
+        self.add(|counters| &counters.messages_in, records);
+        self.add(|counters| &counters.bytes_in, bytes);
+    }
+
+    /// Counts a partition that a fetch reads.
+    pub fn count_fetch_request(&self) {
+        self.add(|counters| &counters.fetch_requests, 1);
+    }
+
+    /// Counts a partition that could not be read.
+    pub fn count_failed_fetch(&self) {
+        self.add(|counters| &counters.failed_fetch_requests, 1);
+    }
+
+    /// Counts a partition that a share fetch reads.
+    pub fn count_share_fetch(&self) {
+        self.add(|counters| &counters.share_fetches, 1);
+    }
+
+    pub fn count_failed_share_fetch(&self) {
+        self.add(|counters| &counters.failed_share_fetches, 1);
+    }
+
+    /// Counts a partition for which a request has acknowledgements.
+    pub fn count_share_acknowledgement(&self, has_failed: bool) {
+        self.add(|counters| &counters.share_acknowledgements, 1);
+        self.add(|counters| &counters.failed_share_acknowledgements, has_failed.into());
+    }
+
+    /// Counts bytes of batches sent to a consumer.
+    pub fn count_sent_bytes(&self, bytes: u64) {
+        self.add(|counters| &counters.bytes_out, bytes);
+    }
+
+    /// Counts bytes of batches copied from a leader.
+    pub fn count_replicated_in(&self, bytes: u64) {
+        self.shared.all.own().replicated_in.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    /// Counts bytes of batches sent to a follower.
+    pub fn count_replicated_out(&self, bytes: u64) {
+        self.shared.all.own().replicated_out.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    fn add(&self, part: Part, amount: u64) {
+        for counters in [&self.counters, &self.shared.all] {
+            part(counters.own()).fetch_add(amount, Ordering::Relaxed);
+        }
+    }
+}
+
+impl Drop for TopicMetrics {
+    fn drop(&mut self) {
+        let mut by_name = lock(&self.shared.by_name);
+        // A new handle may have been made meanwhile.
+        let is_gone = |metrics: &Weak<Self>| metrics.strong_count() == 0;
+        if by_name.get(&self.name).is_some_and(is_gone) {
+            by_name.remove(&self.name);
+        }
+    }
+}
+
+impl fmt::Debug for TopicMetrics {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(formatter, "TopicMetrics({})", self.name)
+    }
+}
+
+fn collect_counters(
+    parts: &[(&'static Family, Part)],
+    counters: &Sharded<Counters>,
+    labels: &[(&str, &str)],
+    exposition: &mut Exposition,
+) {
+    for (family, part) in parts {
+        exposition.sample(family, labels, counters.sum(part));
+    }
+}

@@ -1,0 +1,43 @@
+//! Settings and files that a running node could not apply. Each is logged once, and is a finding of
+//! `klamm cluster health` until it is applied or withdrawn.
+
+use crate::findings::{Finding, Findings, RaisedFinding};
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use tracing::warn;
+
+const CHECK: &str = "setting-not-in-force";
+
+#[derive(Debug)]
+pub struct UnappliedSettings {
+    findings: Findings,
+    node_id: i32,
+    next_step: &'static str,
+    raised: BTreeMap<String, RaisedFinding>,
+}
+
+impl UnappliedSettings {
+    pub fn new(findings: &Findings, node_id: i32, next_step: &'static str) -> Self {
+        Self { findings: findings.clone(), node_id, next_step, raised: BTreeMap::new() }
+    }
+
+    /// Replaces the current problems. They must not contain secrets.
+    pub fn replace(&mut self, problems: BTreeSet<String>) {
+        self.raised.retain(|problem, _| problems.contains(problem));
+        for problem in problems {
+            let Entry::Vacant(entry) = self.raised.entry(problem) else {
+                continue;
+            };
+            warn!("{}", entry.key());
+            let problem = entry.key().trim_end_matches('.');
+            let message = format!("On broker {}, {problem}.", self.node_id);
+            entry.insert(self.findings.raise(Finding {
+                check: CHECK,
+                is_critical: false,
+                message,
+                next_step: self.next_step.to_owned(),
+                partitions: Vec::new(),
+            }));
+        }
+    }
+}

@@ -1,0 +1,124 @@
+//! Becoming the active controller: have the lead and everything committed, write what comes first.
+
+use super::ControllerParts;
+use super::active::{Active, Batching, ControllerError, WriteError};
+use super::broker_changes::{self, FencingReason};
+use super::registration;
+use config::DynamicConfig;
+use context::metadata_records::MetadataLogError;
+use metadata::VersionedRecord;
+use metadata::controller::{BrokerLiveness, BrokerSession, DamageReports, LogReports};
+use protocol::generated::metadata::MetadataRecord;
+use protocol::ids::{LeaderEpoch, Offset};
+use quorum::{Quorum, read_bootstrap};
+use std::path::Path;
+use storage::disk::Disk;
+use tokio::select;
+
+/// The records that an empty log begins with, from `bootstrap.checkpoint` in a log directory; none
+/// if there is no such file.
+///
+/// # Errors
+/// When the file cannot be read.
+pub async fn read_bootstrap_records(
+    disk: &dyn Disk,
+    log_dir: &Path,
+) -> Result<Vec<VersionedRecord>, MetadataLogError> {
+    let frames = read_bootstrap(disk, log_dir).await?.unwrap_or_default();
+    let records = frames.iter().map(|frame| {
+        let (record, version) = MetadataRecord::decode_frame(frame).map_err(|source| {
+            let offset = Offset::ZERO;
+            MetadataLogError::Malformed { offset, source }
+        })?;
+        Ok(VersionedRecord { record, version })
+    });
+    records.collect()
+}
+
+/// Waits until the quorum has this node lead, and until everything is read that earlier controllers
+/// have written; then writes what comes first, which is appended and not committed yet.
+pub(super) async fn activate(parts: &ControllerParts) -> Result<Active, WriteError> {
+    let (quorum, clock) = (&parts.quorum, &parts.environment.clock);
+    let (epoch, predecessor) = lead(quorum, parts.settings.decisions.node_id).await?;
+    let end_offset = quorum.log_end_offset();
+    let committed = select! {
+        biased;
+        () = quorum.lead_lost(epoch) => return Err(WriteError::LeadLost),
+        committed = parts.committed.until(|it| it.end_offset >= end_offset) => committed,
+    };
+    let (rules, now) = (parts.settings.sessions, clock.now());
+    let mut active = Active {
+        config: DynamicConfig::new(parts.config.as_ref().clone()),
+        liveness: BrokerLiveness::on_loaded(&committed.state, rules, predecessor, now),
+        log_reports: LogReports::default(),
+        damage_reports: DamageReports::default(),
+        token_index: metadata::controller::TokenIndex::default(),
+        next_offset: committed.end_offset,
+        state: committed.state,
+        epoch,
+        parts: parts.clone(),
+    };
+    active.refresh_config(|_| true);
+    let first = active.controller().activate(&parts.bootstrap);
+    let first = first.map_err(ControllerError::Activation)?;
+    write(&mut active, &first.records, Batching::Whole).await?;
+    if let Some(session) = left_behind(&active) {
+        let fencing = active.controller().fence_broker(session);
+        write(&mut active, &fencing.records, Batching::Divisible).await?;
+        active.liveness.forget(session);
+        broker_changes::log(&fencing.records, FencingReason::Restarted);
+    }
+    let registration = register(&active);
+    write(&mut active, &registration, Batching::Whole).await?;
+    Ok(active)
+}
+
+/// Waits until this node leads the quorum; returns the epoch, and the node that it has followed
+/// last meanwhile, if any.
+async fn lead(quorum: &Quorum, node_id: i32) -> Result<(LeaderEpoch, Option<i32>), WriteError> {
+    let mut status = quorum.status();
+    let mut last = None;
+    loop {
+        let followed = status.borrow_and_update().leader.map(|leader| leader.id);
+        last = followed.filter(|id| *id != node_id).or(last);
+        select! {
+            biased;
+            epoch = quorum.lead() => return Ok((epoch.map_err(|_| WriteError::Ended)?, last)),
+            changed = status.changed() => changed.map_err(|_| WriteError::Ended)?,
+        }
+    }
+}
+
+/// The records that register this incarnation of the controller, unless it is registered or the
+/// cluster has not agreed on a version in which controllers register.
+pub(super) fn register(active: &Active) -> Vec<VersionedRecord> {
+    let settings = &active.parts.settings;
+    match registration::is_missing(active.image(), settings) {
+        true => active.controller().register_controller(registration::record(settings)).records,
+        false => Vec::new(),
+    }
+}
+
+async fn write(
+    active: &mut Active,
+    records: &[VersionedRecord],
+    batching: Batching,
+) -> Result<(), WriteError> {
+    let now = active.parts.environment.clock.now();
+    match active.write(records, batching, now).await {
+        // Without these records there is nothing to go on from.
+        Err(WriteError::Refused(error)) => Err(ControllerError::FirstRecords(error).into()),
+        written => written.map(|_| ()),
+    }
+}
+
+/// The broker that an earlier process of this node has left unfenced. It had locked a directory
+/// that this process has locked now, so it cannot be alive.
+fn left_behind(active: &Active) -> Option<BrokerSession> {
+    let settings = &active.parts.settings;
+    let broker = active.image().cluster().broker(settings.decisions.node_id)?;
+    let is_gone = !broker.fenced
+        && broker.incarnation_id != settings.incarnation_id
+        && broker.has_any_of(&settings.held_directories);
+    is_gone.then_some(BrokerSession { broker_id: broker.id, broker_epoch: broker.epoch })
+}

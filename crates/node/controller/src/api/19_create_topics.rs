@@ -1,0 +1,151 @@
+//! CreateTopics (key 19), versions 2 to 7: creates topics and shows what they came to be.
+//!
+//! - A name that occurs twice is created neither time.
+//! - CREATE on the cluster or on the topic; the configuration is shown to who may DESCRIBE_CONFIGS
+//!   of the topic, others get TOPIC_AUTHORIZATION_FAILED in its place (KIP-525).
+//! - With `validateOnly` everything is decided and nothing written.
+//! - The timeout holds until the decision is taken; who was decided for waits for the commit.
+//! - Partitions are charged on the controller mutation quota (KIP-599); from version 6 on a topic
+//!   is refused with THROTTLING_QUOTA_EXCEEDED, before the client is only held back.
+//!
+//! Missing: policies (`create.topic.policy.class.name`).
+
+use super::{count, duplicate_name};
+use crate::active::{Active, Decision};
+use crate::request::ControllerRequest;
+use config::DynamicConfig;
+use context::authorisation::{Operation, Resource};
+use metadata::controller::{ApiError, CreatedTopic, TopicResult};
+use protocol::ErrorCode;
+use protocol::generated::create_topics_request::CreatableTopic;
+use protocol::generated::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
+use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
+use protocol::topic::METADATA_TOPIC;
+use std::collections::BTreeMap;
+
+const FIRST_STRICT: i16 = 6;
+
+pub(super) fn decide(
+    active: &Active,
+    request: &ControllerRequest<'_>,
+) -> Result<Decision, ErrorCode> {
+    let asked: CreateTopicsRequest<'_> = request.decode()?;
+    let refusals = refusals(&asked, request);
+    let is_taken = |topic: &&CreatableTopic<'_>| !refusals.contains_key(&*topic.name);
+    let taken = CreateTopicsRequest {
+        topics: asked.topics.iter().filter(is_taken).cloned().collect(),
+        timeout_ms: asked.timeout_ms,
+        validate_only: asked.validate_only,
+    };
+    let mutations = request.mutations(&active.parts.quotas, FIRST_STRICT);
+    let controller = active.controller().with_mutation_quota(&mutations);
+    let mut random = active.parts.environment.random.clone();
+    let outcome = match request.is_late(asked.timeout_ms) {
+        true => Err(ApiError::bare(ErrorCode::REQUEST_TIMED_OUT)),
+        false => controller.create_topics(&taken, &mut random),
+    };
+    let (records, mut topics) = match outcome {
+        Ok(outcome) => {
+            let pairs = taken.topics.iter().zip(&outcome.response);
+            let topics: Vec<_> = pairs
+                .map(|(topic, result)| visible_configs(&active.config, request, topic, result))
+                .collect();
+            (outcome.records, topics)
+        }
+        Err(error) => {
+            let topics = asked.topics.iter().filter(is_taken);
+            let topics = topics.map(|topic| topic_error(&topic.name, &error)).collect();
+            (Vec::new(), topics)
+        }
+    };
+    topics.extend(refusals.iter().map(|(name, error)| topic_error(name, error)));
+    let response = request
+        .encode(&CreateTopicsResponse { throttle_time_ms: mutations.throttle_time_ms(), topics })?;
+    Ok(Decision::new(records, response))
+}
+
+/// The topics that are not even looked at.
+fn refusals<'a>(
+    asked: &'a CreateTopicsRequest<'_>,
+    request: &ControllerRequest<'_>,
+) -> BTreeMap<&'a str, ApiError> {
+    let may_create_all = request.authorise_silently(Operation::Create, Resource::Cluster);
+    let may_create =
+        |name| may_create_all || request.authorise(Operation::Create, Resource::Topic(name));
+    let refusal = |(name, count)| {
+        let error = if count > 1 {
+            duplicate_name()
+        } else if name == METADATA_TOPIC {
+            let message = format!("Creation of internal topic {name} is prohibited.");
+            ApiError::invalid(message)
+        } else if !may_create(name) {
+            let message = "Authorization failed.";
+            ApiError::new(ErrorCode::TOPIC_AUTHORIZATION_FAILED, message)
+        } else {
+            return None;
+        };
+        Some((name, error))
+    };
+    count(asked.topics.iter().map(|topic| &*topic.name)).into_iter().filter_map(refusal).collect()
+}
+
+fn visible_configs<'a>(
+    config: &DynamicConfig,
+    request: &ControllerRequest<'_>,
+    topic: &CreatableTopic<'a>,
+    result: &TopicResult,
+) -> CreatableTopicResult<'a> {
+    let created: &CreatedTopic = match &result.result {
+        Ok(created) => created,
+        Err(error) => return topic_error(&topic.name, error),
+    };
+    let result = CreatableTopicResult {
+        name: topic.name.clone(),
+        topic_id: created.topic_id,
+        error_message: None,
+        ..CreatableTopicResult::default()
+    };
+    if !request.authorise_silently(Operation::DescribeConfigs, Resource::Topic(&topic.name)) {
+        return CreatableTopicResult {
+            topic_config_error_code: ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+            ..result
+        };
+    }
+    CreatableTopicResult {
+        num_partitions: created.partition_count,
+        replication_factor: created.replication_factor,
+        configs: Some(describe_configs(config, topic)),
+        ..result
+    }
+}
+
+/// All keys of a topic that is about to be created (KIP-525).
+fn describe_configs(
+    config: &DynamicConfig,
+    topic: &CreatableTopic<'_>,
+) -> Vec<CreatableTopicConfigs<'static>> {
+    let own = topic.configs.iter().filter_map(|config| {
+        let value = config.value.as_ref()?;
+        Some((config.name.to_string(), value.to_string()))
+    });
+    let own: BTreeMap<String, String> = own.collect();
+    let entries = config.describe_topic(&own).into_iter();
+    entries
+        .map(|entry| CreatableTopicConfigs {
+            name: entry.name.into(),
+            value: entry.value.map(Into::into),
+            read_only: entry.is_read_only,
+            config_source: entry.source.code(),
+            is_sensitive: entry.is_sensitive,
+        })
+        .collect()
+}
+
+fn topic_error<'a>(name: &str, error: &ApiError) -> CreatableTopicResult<'a> {
+    CreatableTopicResult {
+        name: name.to_owned().into(),
+        error_code: error.code,
+        error_message: error.message.clone().map(Into::into),
+        ..CreatableTopicResult::default()
+    }
+}

@@ -1,0 +1,57 @@
+//! DeleteAcls (key 31), versions 0 to 3: removes the ACLs that filters select (KIP-140, KIP-290).
+//!
+//! - ALTER on the cluster. SECURITY_DISABLED if the controller has no authorizer.
+//! - A filter with a code that does not exist fails alone, with INVALID_REQUEST.
+
+use super::{check_acl_change, code_and_message};
+use crate::active::{Active, Decision};
+use crate::request::ControllerRequest;
+use context::authorisation::{Change, ChangeKind, decode_filter};
+use metadata::controller::{AclDeletion, Outcome};
+use protocol::ErrorCode;
+use protocol::generated::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
+use protocol::generated::{DeleteAclsRequest, DeleteAclsResponse};
+use security::acl::AclBinding;
+use std::collections::BTreeSet;
+
+pub(super) fn decide(
+    active: &Active,
+    request: &ControllerRequest<'_>,
+) -> Result<Decision, ErrorCode> {
+    let filters = request.decode::<DeleteAclsRequest<'_>>()?.filters;
+    let outcome = check_acl_change(active, request).and_then(|()| {
+        active.controller().delete_acls(&filters.iter().map(decode_filter).collect::<Vec<_>>())
+    });
+    let Outcome { records, response: results } = outcome.unwrap_or_else(|error| Outcome {
+        records: Vec::new(),
+        response: vec![Err(error); filters.len()],
+    });
+    let deleted: BTreeSet<_> = results.iter().flatten().flatten().collect();
+    let changes = deleted
+        .into_iter()
+        .map(|acl| Change::of_acl(ChangeKind::Deleted, request.sender(), acl))
+        .collect();
+    let filter_results = results.iter().map(filter_result).collect();
+    let response = request.encode(&DeleteAclsResponse { throttle_time_ms: 0, filter_results })?;
+    Ok(Decision { changes, ..Decision::new(records, response) })
+}
+
+fn filter_result(result: &AclDeletion) -> DeleteAclsFilterResult<'_> {
+    let (error_code, error_message) = code_and_message(result.as_ref().err().cloned());
+    let matching_acls = result.iter().flatten().map(|acl| matching_acl(acl)).collect();
+    DeleteAclsFilterResult { error_code, error_message, matching_acls }
+}
+
+fn matching_acl(acl: &AclBinding) -> DeleteAclsMatchingAcl<'_> {
+    DeleteAclsMatchingAcl {
+        error_code: ErrorCode::NONE,
+        error_message: None,
+        resource_type: acl.resource_type.code(),
+        resource_name: acl.resource_name.as_str().into(),
+        pattern_type: acl.pattern_type.code(),
+        principal: acl.principal.as_str().into(),
+        host: acl.host.as_str().into(),
+        operation: acl.operation.code(),
+        permission_type: acl.permission.code(),
+    }
+}

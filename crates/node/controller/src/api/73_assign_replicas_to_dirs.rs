@@ -1,0 +1,76 @@
+//! AssignReplicasToDirs (key 73), version 0: a broker tells in which of its log directories
+//! replicas lie (KIP-858).
+//!
+//! - CLUSTER_ACTION on the cluster.
+//! - A request without directories can carry the log reports for an unclean recovery instead, or
+//!   the damaged replicas.
+
+use crate::active::{Active, Decision};
+use crate::request::ControllerRequest;
+use context::authorisation::{Operation, Resource};
+use metadata::controller::{ApiError, Controller, Outcome, Recovery};
+use protocol::ErrorCode;
+use protocol::generated::{AssignReplicasToDirsRequest, AssignReplicasToDirsResponse};
+use protocol::time::Now;
+use tracing::warn;
+
+/// The most recoveries of one request that are logged individually.
+const LOGGED_COUNT_MAX: usize = 20;
+
+pub(super) fn decide(
+    active: &mut Active,
+    request: &ControllerRequest<'_>,
+) -> Result<Decision, ErrorCode> {
+    let asked: AssignReplicasToDirsRequest = request.decode()?;
+    let assigned = match request.authorise(Operation::ClusterAction, Resource::Cluster) {
+        true if asked.directories.is_empty() && !asked.log_reports.is_empty() => {
+            Ok(recover(active, request.now, &asked))
+        }
+        true => {
+            active.damage_reports.insert(&asked, request.now.monotonic_ms);
+            active.controller().assign_directories(&asked)
+        }
+        false => Err(ApiError::bare(ErrorCode::CLUSTER_AUTHORIZATION_FAILED)),
+    };
+    match assigned {
+        Ok(outcome) => Ok(Decision::divisible(outcome.records, request.encode(&outcome.response)?)),
+        Err(error) => Ok(Decision::answer_only(request.encode(&AssignReplicasToDirsResponse {
+            error_code: error.code,
+            ..AssignReplicasToDirsResponse::default()
+        })?)),
+    }
+}
+
+fn recover(
+    active: &mut Active,
+    now: Now,
+    asked: &AssignReplicasToDirsRequest,
+) -> Outcome<AssignReplicasToDirsResponse> {
+    let Active { state, parts, config, log_reports, liveness, .. } = active;
+    let controller = Controller::new(state, &parts.settings.decisions, config);
+    let outcome = controller.recover_partitions(log_reports, liveness, now, asked);
+    let mut lines = outcome.response.iter().filter_map(describe);
+    lines.by_ref().take(LOGGED_COUNT_MAX).for_each(|line| warn!("{line}"));
+    if let count @ 1.. = lines.count() {
+        warn!("unclean recovery elects leaders of {count} more partitions in the same way");
+    }
+    Outcome { records: outcome.records, response: AssignReplicasToDirsResponse::default() }
+}
+
+/// A log line, unless all logs were compared and the last leader has lost nothing.
+fn describe(recovery: &Recovery) -> Option<String> {
+    let Recovery { topic_name, index, leader, log_end_offset, passed_over, missing } = recovery;
+    let mut notes = String::new();
+    if let Some((id, end)) = passed_over {
+        notes += &format!("; the log of the last leader, broker {id}, ends at offset {end}");
+    }
+    if !missing.is_empty() {
+        notes += &format!("; the logs of brokers {missing:?} were not available");
+    }
+    (!notes.is_empty()).then(|| {
+        format!(
+            "unclean recovery of {topic_name}-{index} elects broker {leader}, whose log ends at \
+             offset {log_end_offset}{notes}"
+        )
+    })
+}

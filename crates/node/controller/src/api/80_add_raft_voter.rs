@@ -1,0 +1,64 @@
+//! AddRaftVoter (key 80), versions 0 and 1: has a controller vote (KIP-853).
+//!
+//! - ALTER on the cluster.
+//! - Version 1 can be answered before the change is committed, for a controller that adds itself.
+//! - The controller must respond at the address in the request. Departure from Kafka: it is probed
+//!   only after it is known to follow the log.
+
+use super::code_and_message;
+use super::voter_changes::{replica, settle};
+use crate::active::{Active, Decision, QuorumChange};
+use crate::request::ControllerRequest;
+use metadata::controller::ApiError;
+use protocol::ErrorCode;
+use protocol::generated::{AddRaftVoterRequest, AddRaftVoterResponse};
+use raft::{Endpoint, Voter, VoterChange};
+
+pub(super) fn decide(
+    active: &Active,
+    request: &ControllerRequest<'_>,
+) -> Result<Decision, ErrorCode> {
+    let asked: AddRaftVoterRequest<'_> = request.decode()?;
+    let added = described_voter(active, &asked).map(VoterChange::Add);
+    let (mut of_quorum, mut error) = settle(active, request, asked.cluster_id.as_deref(), added);
+    if let Some(QuorumChange::Voters(VoterChange::Add(voter))) = &of_quorum {
+        let Some(probed) = &request.probed else {
+            return Ok(Decision {
+                probe: Some(voter.clone()),
+                ..Decision::answer_only(Vec::new())
+            });
+        };
+        if let Err(failure) = probed {
+            let message = format!("Aborted add voter operation for {} since {failure}", voter.key);
+            (of_quorum, error) = (None, Some(ApiError::new(ErrorCode::REQUEST_TIMED_OUT, message)));
+        }
+    }
+    let (error_code, error_message) = code_and_message(error);
+    let response =
+        request.encode(&AddRaftVoterResponse { throttle_time_ms: 0, error_code, error_message })?;
+    Ok(Decision {
+        of_quorum,
+        is_answered_at_once: !asked.ack_when_committed,
+        ..Decision::answer_only(response)
+    })
+}
+
+/// The voter that a request describes; the other voters must be able to reach it.
+fn described_voter(active: &Active, asked: &AddRaftVoterRequest<'_>) -> Result<Voter, ApiError> {
+    let key = replica("Add", asked.voter_id, asked.voter_directory_id)?;
+    let default = active.parts.config.listeners.controller_names.first();
+    let default = default.map_or("", |name| name.as_str());
+    let endpoints = asked.listeners.iter().map(|listener| Endpoint {
+        name: listener.name.to_uppercase(),
+        host: listener.host.to_string(),
+        port: listener.port,
+    });
+    let endpoints: Vec<_> = endpoints.collect();
+    if endpoints.iter().any(|endpoint| endpoint.name.eq_ignore_ascii_case(default)) {
+        // It tells itself what it supports when it votes.
+        return Ok(Voter::new(key, endpoints));
+    }
+    let message =
+        format!("Add voter request didn't include the endpoint for the default listener {default}");
+    Err(ApiError::invalid(message))
+}

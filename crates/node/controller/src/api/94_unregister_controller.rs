@@ -1,0 +1,34 @@
+//! UnregisterController (key 94), version 0: forgets a controller that does not come back.
+//!
+//! ALTER on the cluster. As in Kafka, the message of a success is empty and not null. A voter stays
+//! one until RemoveRaftVoter.
+
+use super::{check_cluster, code_and_message};
+use crate::active::{Active, Decision};
+use crate::request::ControllerRequest;
+use context::authorisation::Operation;
+use protocol::ErrorCode;
+use protocol::generated::{UnregisterControllerRequest, UnregisterControllerResponse};
+
+pub(super) fn decide(
+    active: &Active,
+    request: &ControllerRequest<'_>,
+) -> Result<Decision, ErrorCode> {
+    let asked: UnregisterControllerRequest = request.decode()?;
+    let outcome = check_cluster(request, Operation::Alter)
+        .and_then(|()| active.controller().unregister_controller(asked.controller_id));
+    let (records, error) = match outcome {
+        Ok(outcome) => (outcome.records, None),
+        Err(error) => (Vec::new(), Some(error)),
+    };
+    let (error_code, error_message) = match error {
+        None => (ErrorCode::NONE, Some("".into())),
+        error => code_and_message(error),
+    };
+    let response = request.encode(&UnregisterControllerResponse {
+        throttle_time_ms: 0,
+        error_code,
+        error_message,
+    })?;
+    Ok(Decision::new(records, response))
+}

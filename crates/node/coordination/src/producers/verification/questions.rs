@@ -1,0 +1,165 @@
+//! Questions on their way to coordinators: one request for each broker at a time, with all that has
+//! come since the last one.
+//!
+//! Invariant: whoever waits gets an answer, also when the coordinator gives none.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::mem;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::generated::add_partitions_to_txn_request::{
+    AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
+};
+use protocol::generated::add_partitions_to_txn_response::AddPartitionsToTxnResult;
+use protocol::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use protocol::ids::BrokerId;
+use protocol::sync::lock;
+use tokio::sync::oneshot;
+use tracing::debug;
+
+use super::{Question, Unconfirmed};
+use context::broker_peers::{BrokerPeerError, BrokerPeers};
+
+#[derive(Debug)]
+pub(super) struct Questions {
+    peers: BrokerPeers,
+    timeout: Duration,
+    /// The questions that wait for each broker that is being asked.
+    waiting: Mutex<BTreeMap<BrokerId, VecDeque<Asked>>>,
+}
+
+/// A question, and who waits for the answer.
+#[derive(Debug)]
+pub(super) struct Asked {
+    pub(super) question: Question,
+    pub(super) answer: oneshot::Sender<Unconfirmed>,
+}
+
+impl Questions {
+    pub(super) fn new(peers: BrokerPeers, timeout: Duration) -> Self {
+        Self { peers, timeout, waiting: Mutex::default() }
+    }
+
+    /// Adds a question for a broker, which is asked as soon as it has answered the last request.
+    pub(super) fn add(self: &Arc<Self>, broker: BrokerId, asked: Asked) {
+        let mut all = lock(&self.waiting);
+        if let Some(waiting) = all.get_mut(&broker) {
+            waiting.push_back(asked);
+            return;
+        }
+        all.insert(broker, VecDeque::from([asked]));
+        drop(all);
+        tokio::spawn(Arc::clone(self).ask(broker));
+    }
+
+    /// Asks a broker until nobody has another question for it.
+    async fn ask(self: Arc<Self>, broker: BrokerId) {
+        while let Some(together) = self.take(broker) {
+            let questions = together.iter().map(|asked| &asked.question);
+            let answers = self.ask_once(broker, questions.collect()).await;
+            for (asked, unconfirmed) in together.into_iter().zip(answers) {
+                // The client may be gone.
+                let _ = asked.answer.send(unconfirmed);
+            }
+        }
+    }
+
+    /// Takes the questions that can be asked together: one for each transactional id. None, and the
+    /// broker's queue is removed, if there are no questions.
+    fn take(&self, broker: BrokerId) -> Option<Vec<Asked>> {
+        let mut all = lock(&self.waiting);
+        let waiting = all.get_mut(&broker)?;
+        let (mut together, mut ids) = (Vec::new(), BTreeSet::new());
+        for asked in mem::take(waiting) {
+            match ids.insert(Arc::clone(&asked.question.transactional_id)) {
+                true => together.push(asked),
+                false => waiting.push_back(asked),
+            }
+        }
+        if together.is_empty() {
+            all.remove(&broker);
+            return None;
+        }
+        Some(together)
+    }
+
+    /// The answers to questions, in their order.
+    async fn ask_once(&self, broker: BrokerId, questions: Vec<&Question>) -> Vec<Unconfirmed> {
+        let refused = |error| questions.iter().map(|it| it.refused(error)).collect();
+        let request = |_| AddPartitionsToTxnRequest {
+            transactions: questions.iter().map(|question| transaction(question)).collect(),
+            ..AddPartitionsToTxnRequest::default()
+        };
+        let answer = match self.peers.ask(broker, self.timeout, request).await {
+            Ok(answer) => answer,
+            Err(error) => {
+                debug!(broker = broker.0, "request to the transaction coordinator: {error}");
+                return refused(match error {
+                    BrokerPeerError::Unknown(_) => ErrorCode::COORDINATOR_NOT_AVAILABLE,
+                    BrokerPeerError::Peer(_) => ErrorCode::NETWORK_EXCEPTION,
+                });
+            }
+        };
+        let response: AddPartitionsToTxnResponse<'_> = match answer.decode() {
+            Ok(response) => response,
+            Err(_) => return refused(ErrorCode::NETWORK_EXCEPTION),
+        };
+        match response.error_code {
+            ErrorCode::NONE => {}
+            // It is this broker that may not ask, which is no matter of the client.
+            ErrorCode::CLUSTER_AUTHORIZATION_FAILED => {
+                return refused(ErrorCode::INVALID_TXN_STATE);
+            }
+            error => return refused(error),
+        }
+        let results = response.results_by_transaction.iter();
+        let results: BTreeMap<&str, _> = results.map(|it| (&*it.transactional_id, it)).collect();
+        let unconfirmed = questions.iter().map(|question| {
+            let result = results.get(&*question.transactional_id);
+            result.map_or_else(
+                || question.refused(ErrorCode::NETWORK_EXCEPTION),
+                |result| unconfirmed(question, result),
+            )
+        });
+        unconfirmed.collect()
+    }
+}
+
+fn transaction(question: &Question) -> AddPartitionsToTxnTransaction<'_> {
+    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
+    for (topic, partition) in &question.partitions {
+        topics.entry(topic).or_default().push(*partition);
+    }
+    let topics = topics.into_iter();
+    AddPartitionsToTxnTransaction {
+        transactional_id: (&*question.transactional_id).into(),
+        producer_id: question.producer.id.0,
+        producer_epoch: question.producer.epoch.0,
+        verify_only: !question.support.adds_partitions(),
+        topics: topics
+            .map(|(name, partitions)| AddPartitionsToTxnTopic { name: name.into(), partitions })
+            .collect(),
+    }
+}
+
+/// The partitions of a question that a result does not confirm.
+fn unconfirmed(question: &Question, result: &AddPartitionsToTxnResult<'_>) -> Unconfirmed {
+    let mut unconfirmed = question.refused(ErrorCode::NETWORK_EXCEPTION);
+    for topic in &result.topic_results {
+        for partition in &topic.results_by_partition {
+            let named = ((&*topic.name).into(), partition.partition_index);
+            match partition.partition_error_code {
+                ErrorCode::NONE => {
+                    unconfirmed.remove(&named);
+                }
+                error => {
+                    let error = question.support.translate(error);
+                    unconfirmed.entry(named).and_modify(|known| *known = error);
+                }
+            }
+        }
+    }
+    unconfirmed
+}

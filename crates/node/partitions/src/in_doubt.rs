@@ -1,0 +1,38 @@
+//! Requests that wait for the outcome of an [`AppendInDoubt`]. Unlike other waiters, they outlast
+//! the replica's role.
+
+use replica::{AppendInDoubt, AppendOutcome, Context};
+use tokio::sync::oneshot;
+
+use super::LocalPartition;
+use super::local_partition::State;
+
+pub(super) type AppendsInDoubt = Vec<(AppendInDoubt, oneshot::Sender<AppendOutcome>)>;
+
+impl LocalPartition {
+    /// Waits until an append is no longer pending, without a timeout.
+    pub async fn outcome_of(&self, append: AppendInDoubt) -> AppendOutcome {
+        // An impaired or reassigned replica does not follow the next leader.
+        let is_disk_impaired = self.disk_activity().is_stalled() || self.log_directory().is_full();
+        let is_impaired = self.lock().candidacy.is_impaired(is_disk_impaired);
+        if is_impaired || self.registration().is_none() {
+            return AppendOutcome::Unknown;
+        }
+        let (sender, outcome) = oneshot::channel();
+        self.with_core(|state, _| state.in_doubt.push((append, sender)));
+        outcome.await.unwrap_or(AppendOutcome::Unknown)
+    }
+}
+
+impl State {
+    pub(super) fn resolve_appends_in_doubt(&mut self, context: &Context<'_>) {
+        for (append, sender) in std::mem::take(&mut self.in_doubt) {
+            match self.core.outcome_of(context, append) {
+                AppendOutcome::Pending if !sender.is_closed() => {
+                    self.in_doubt.push((append, sender));
+                }
+                outcome => _ = sender.send(outcome),
+            }
+        }
+    }
+}

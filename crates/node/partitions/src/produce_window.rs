@@ -1,0 +1,101 @@
+//! Bounds the bytes that `acks=all` producers append above a partition's high watermark.
+//!
+//! Invariants:
+//! - Producers get room in the order of their arrival.
+//! - Room returns when the records are committed or the leadership ends, not when their request
+//!   times out. Otherwise retries would grow the backlog.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+use std::sync::atomic::Ordering;
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::ids::Offset;
+use replica::{Acks, AppendInDoubt};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore};
+use tokio::time::Instant;
+
+use super::LocalPartition;
+use super::local_partition::State;
+
+/// A follower copies one fetch per round trip, so a few fetches keep it busy.
+const WINDOW_FETCH_COUNT: usize = 4;
+const FETCH_BYTES_MIN: u32 = 1 << 20;
+
+#[derive(Debug)]
+pub struct ProduceWindow {
+    free_bytes: Arc<Semaphore>,
+    fetch_bytes: u32,
+}
+
+/// Room in a window, which returns when it is dropped.
+pub type Room = OwnedSemaphorePermit;
+/// The end offsets of appends, their times, and their room unless they exceed the window.
+pub(super) type Unreplicated = VecDeque<(Offset, Instant, Option<Room>)>;
+
+impl ProduceWindow {
+    /// A window for followers with this `replica.fetch.max.bytes`.
+    pub(super) fn new(fetch_bytes: u32) -> Self {
+        let fetch_bytes = fetch_bytes.max(FETCH_BYTES_MIN);
+        let free_bytes = Arc::new(Semaphore::new(WINDOW_FETCH_COUNT * fetch_bytes as usize));
+        Self { free_bytes, fetch_bytes }
+    }
+
+    pub fn has_room(&self, batch_bytes: usize) -> bool {
+        self.free_bytes.available_permits() >= self.cost(batch_bytes) as usize
+    }
+
+    pub fn try_reserve(&self, batch_bytes: usize) -> Option<Room> {
+        Arc::clone(&self.free_bytes).try_acquire_many_owned(self.cost(batch_bytes)).ok()
+    }
+
+    pub async fn reserve(&self, batch_bytes: usize) -> Room {
+        let room = Arc::clone(&self.free_bytes).acquire_many_owned(self.cost(batch_bytes)).await;
+        room.expect("the semaphore is never closed")
+    }
+
+    /// A batch of any size is replicated by one fetch.
+    fn cost(&self, batch_bytes: usize) -> u32 {
+        batch_bytes.min(self.fetch_bytes as usize) as u32
+    }
+}
+
+impl LocalPartition {
+    /// The window that applies to an append; none if the append does not wait for followers.
+    pub fn produce_window(&self, acks: Acks) -> Option<&ProduceWindow> {
+        (acks == Acks::All && self.has_others.load(Ordering::Relaxed)).then_some(&self.window)
+    }
+
+    /// Checks that an append with `acks=all` would be admitted.
+    pub fn check_admission(&self) -> Result<(), ErrorCode> {
+        self.with_core(|state, context| state.core.admit(context, Acks::All).map(drop))
+    }
+
+    /// The age of the oldest append that waits for the followers.
+    pub fn backlog_age(&self) -> Duration {
+        self.lock().unreplicated.front().map_or(Duration::ZERO, |(_, since, _)| since.elapsed())
+    }
+
+    /// The latest append that waits for the followers.
+    pub fn backlog_end(&self) -> Option<AppendInDoubt> {
+        let end = self.lock().unreplicated.back()?.0;
+        Some(AppendInDoubt { leader_epoch: self.leader_epoch(), last_offset: Offset(end.0 - 1) })
+    }
+
+    /// Keeps `room` until the records before `end` are committed.
+    pub fn hold_until_committed(&self, room: Option<Room>, end: Offset) {
+        let mut state = self.lock();
+        state.unreplicated.push_back((end, Instant::now(), room));
+        state.release_room();
+    }
+}
+
+impl State {
+    pub(super) fn release_room(&mut self) {
+        let core = &self.core;
+        let is_free =
+            |(end, ..): &mut (Offset, _, _)| *end <= core.high_watermark() || !core.is_leader();
+        while self.unreplicated.pop_front_if(is_free).is_some() {}
+    }
+}

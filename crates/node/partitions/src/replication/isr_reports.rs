@@ -1,0 +1,166 @@
+//! Changes of in-sync replicas on their way to the controller (AlterPartition, KIP-497): one
+//! request at a time, with everything that has gathered meanwhile.
+//!
+//! Not the job of this module: when a change is proposed, and proposed again. The partitions
+//! decide.
+//!
+//! Invariant: each proposal is answered. One without an answer would keep its partition from
+//! proposing another.
+
+use super::isr_changes::IsrChanges;
+use crate::{IsrChange, IsrProposal, Partitions};
+use context::metadata_cache::MetadataCache;
+use context::telemetry::ReplicationMetrics;
+use controller::ControllerChannel;
+use metadata::image::MetadataImage;
+use protocol::generated::alter_partition_request::{BrokerState, PartitionData, TopicData};
+use protocol::generated::{AlterPartitionRequest, AlterPartitionResponse};
+use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
+use protocol::{ErrorCode, Uuid};
+use replica::AlterPartitionAnswer;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicI64, Ordering};
+use storage::directories::TopicIdPartition;
+use tokio::select;
+use tokio::sync::watch;
+
+/// The first version in which in-sync replicas have their broker epochs (KIP-903).
+const FIRST_WITH_EPOCHS: i16 = 3;
+
+type Answers = BTreeMap<TopicIdPartition, Result<AlterPartitionAnswer, ErrorCode>>;
+
+pub(super) struct IsrReports {
+    pub(super) metadata: Arc<MetadataCache>,
+    pub(super) partitions: Arc<Partitions>,
+    pub(super) controller: ControllerChannel,
+    pub(super) local: BrokerId,
+    pub(super) broker_epoch: Arc<AtomicI64>,
+    pub(super) metrics: Arc<ReplicationMetrics>,
+}
+
+impl IsrReports {
+    /// Passes proposals on until `end`.
+    pub(super) async fn run(self, mut end: watch::Receiver<bool>) {
+        loop {
+            let proposals = select! {
+                biased;
+                _ = end.wait_for(|end| *end) => return,
+                proposals = self.partitions.isr_proposals().next() => proposals,
+            };
+            // The answers may be in effect before they arrive.
+            let before = self.metadata.current();
+            let answers = select! {
+                biased;
+                _ = end.wait_for(|end| *end) => return,
+                answers = self.ask(&proposals) => answers,
+            };
+            self.hand_out(&proposals, answers, &before.image);
+        }
+    }
+
+    async fn ask(&self, proposals: &[IsrProposal]) -> Result<Answers, ErrorCode> {
+        let epoch = BrokerEpoch(self.broker_epoch.load(Ordering::Acquire));
+        let request = |version| request(self.local, epoch, proposals, version);
+        let answer = self.controller.ask_by_version(request).await?;
+        let response: AlterPartitionResponse = answer.decode()?;
+        match response.error_code {
+            ErrorCode::NONE => Ok(answers(&response)),
+            refused => Err(refused),
+        }
+    }
+
+    fn hand_out(
+        &self,
+        proposals: &[IsrProposal],
+        answers: Result<Answers, ErrorCode>,
+        before: &MetadataImage,
+    ) {
+        let mut changes = IsrChanges::default();
+        for IsrProposal { partition: id, change } in proposals {
+            let answer = match &answers {
+                Ok(answers) => answers.get(id).cloned(),
+                Err(error) => Some(Err(*error)),
+            };
+            let answer = answer.unwrap_or(Err(ErrorCode::NETWORK_EXCEPTION));
+            if answer.is_err() {
+                self.metrics.count_failed_isr_update();
+            }
+            let Ok(partition) = self.partitions.find(*id) else {
+                continue;
+            };
+            let registered = before.topics().partition(id.topic_id, id.partition);
+            let isr = registered.map_or(&[][..], |it| &it.isr);
+            match &answer {
+                Ok(answer) => changes.add(partition.topic_partition(), isr, &answer.isr),
+                Err(ErrorCode::NEW_LEADER_ELECTED)
+                    if change.isr == [(self.local, BrokerEpoch::NONE)] =>
+                {
+                    let followers: Vec<i32> =
+                        isr.iter().copied().filter(|id| *id != self.local.0).collect();
+                    changes.add_resignation(partition.topic_partition(), &followers);
+                }
+                Err(_) => {}
+            }
+            match partition.take_isr_answer(change.proposal, answer) {
+                IsrChange::Expanded => self.metrics.count_isr_expansion(),
+                IsrChange::Shrunk => self.metrics.count_isr_shrink(),
+                IsrChange::None => {}
+            }
+        }
+        changes.log();
+    }
+}
+
+fn request(
+    local: BrokerId,
+    epoch: BrokerEpoch,
+    proposals: &[IsrProposal],
+    version: i16,
+) -> AlterPartitionRequest {
+    let mut topics: BTreeMap<Uuid, BTreeMap<i32, PartitionData>> = BTreeMap::new();
+    for IsrProposal { partition, change } in proposals {
+        let isr = change.isr.iter();
+        let mut data = PartitionData {
+            partition_index: partition.partition,
+            leader_epoch: change.leader_epoch.0,
+            partition_epoch: change.partition_epoch.0,
+            ..PartitionData::default()
+        };
+        if version < FIRST_WITH_EPOCHS {
+            data.new_isr = isr.map(|(broker, _)| broker.0).collect();
+        } else {
+            let state = |(broker, epoch): &(BrokerId, BrokerEpoch)| BrokerState {
+                broker_id: broker.0,
+                broker_epoch: epoch.0,
+            };
+            data.new_isr_with_epochs = isr.map(state).collect();
+        }
+        // Of one partition the last proposal counts.
+        topics.entry(partition.topic_id).or_default().insert(partition.partition, data);
+    }
+    let topics = topics.into_iter().map(|(topic_id, partitions)| TopicData {
+        topic_id,
+        partitions: partitions.into_values().collect(),
+    });
+    AlterPartitionRequest { broker_id: local.0, broker_epoch: epoch.0, topics: topics.collect() }
+}
+
+fn answers(response: &AlterPartitionResponse) -> Answers {
+    let mut answers = BTreeMap::new();
+    for topic in &response.topics {
+        for data in &topic.partitions {
+            let id = TopicIdPartition { topic_id: topic.topic_id, partition: data.partition_index };
+            let answer = match data.error_code {
+                ErrorCode::NONE => Ok(AlterPartitionAnswer {
+                    leader_epoch: LeaderEpoch(data.leader_epoch),
+                    partition_epoch: PartitionEpoch(data.partition_epoch),
+                    isr: data.isr.iter().copied().map(BrokerId).collect(),
+                }),
+                refused => Err(refused),
+            };
+            answers.insert(id, answer);
+        }
+    }
+    answers
+}

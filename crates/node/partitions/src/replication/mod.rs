@@ -1,0 +1,209 @@
+//! Replication between brokers: fetchers copy the partitions that this broker follows, and the
+//! controller hears of the in-sync replicas of those that it leads.
+//!
+//! ```text
+//! partitions ──follow a leader──> fetchers, by source and `num.replica.fetchers` ──Fetch──> leader
+//! partitions ──propose in-sync replicas──> reports ──AlterPartition──> controller
+//! ```
+//!
+//! Not the job of this module: the decisions, which are those of `replica`, and serving the fetches
+//! of other brokers (`api/01_fetch`).
+//!
+//! Invariant: what was begun with a log is driven to its end; only waiting is given up.
+
+mod fetcher;
+mod followed;
+mod gauges;
+mod isr_changes;
+mod isr_reports;
+mod lanes;
+mod messages;
+mod refusals;
+mod session;
+
+use crate::{Mailbox, Partitions};
+use config::BrokerConfig;
+use context::background_tasks::BackgroundTasks;
+use context::environment::Environment;
+use context::metadata_cache::MetadataCache;
+use context::quotas::ReplicationQuotas;
+use context::telemetry::ReplicationMetrics;
+use controller::ControllerChannel;
+use fetcher::{Fetcher, FetcherId, FetcherParts, Given};
+use gauges::FetcherGauges;
+use isr_reports::IsrReports;
+use lanes::Lanes;
+use net::connector::Connector;
+use refusals::Refusals;
+use std::collections::{BTreeMap, BTreeSet};
+use std::fmt;
+use std::sync::atomic::{AtomicBool, AtomicI64, AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex};
+use storage::directories::TopicIdPartition;
+use tokio::select;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+
+pub use messages::result as fetch_result;
+
+pub struct ReplicationParts {
+    pub environment: Environment,
+    /// Reaches the inter-broker listener.
+    pub connector: Connector,
+    pub config: Arc<BrokerConfig>,
+    pub metadata: Arc<MetadataCache>,
+    pub partitions: Arc<Partitions>,
+    pub controller: ControllerChannel,
+    /// The epoch of this broker's registration, set by the code that registers it.
+    pub broker_epoch: Arc<AtomicI64>,
+    pub quotas: Arc<ReplicationQuotas>,
+    pub metrics: Arc<ReplicationMetrics>,
+}
+
+/// Replication at work. It ends with [`Self::end`], or unasked when this is dropped.
+pub struct Replication {
+    distribution: Distribution,
+    tasks: BackgroundTasks,
+}
+
+/// The distribution of partitions among fetchers, which may change; clones change the same.
+#[derive(Clone)]
+pub struct Distribution {
+    fetchers: Arc<FetcherParts>,
+    partitions: Arc<Partitions>,
+}
+
+impl Replication {
+    /// Begins.
+    ///
+    /// # Panics
+    /// Outside a tokio runtime.
+    pub fn start(parts: ReplicationParts) -> Self {
+        let (end, ended) = watch::channel(false);
+        let ReplicationParts { config, partitions, .. } = parts;
+        let settings = config.replication.fetching.clone();
+        let fetchers = Arc::new(FetcherParts {
+            environment: parts.environment,
+            connector: parts.connector,
+            metadata: Arc::clone(&parts.metadata),
+            fetcher_count: AtomicUsize::new(settings.fetcher_count),
+            settings,
+            lanes: Lanes::new(partitions.logs().directories()),
+            has_catch_up: AtomicBool::new(false),
+            refusals: Refusals::default(),
+            quotas: parts.quotas,
+            progress: Mutex::default(),
+            local: config.node.id,
+            broker_epoch: Arc::clone(&parts.broker_epoch),
+            listener: config.listeners.inter_broker_name.clone(),
+        });
+        let reports = IsrReports {
+            metadata: parts.metadata,
+            partitions: Arc::clone(&partitions),
+            controller: parts.controller,
+            local: config.node.id,
+            broker_epoch: parts.broker_epoch,
+            metrics: parts.metrics,
+        };
+        let mut tasks = JoinSet::new();
+        tasks.spawn(reports.run(ended.clone()));
+        if fetchers.lanes.are_watched() {
+            let (fetchers, partitions) = (Arc::clone(&fetchers), Arc::clone(&partitions));
+            let control = fetchers.environment.control.clone();
+            tasks.spawn_on(lanes::watch(fetchers, partitions, ended.clone()), &control);
+        }
+        tasks.spawn(distribute(Arc::clone(&partitions), Arc::clone(&fetchers), ended));
+        let tasks = BackgroundTasks { end, tasks };
+        Self { distribution: Distribution { fetchers, partitions }, tasks }
+    }
+
+    pub fn distribution(&self) -> Distribution {
+        self.distribution.clone()
+    }
+
+    /// The metrics of the fetchers.
+    pub fn gauges(&self) -> FetcherGauges {
+        FetcherGauges::new(Arc::clone(&self.distribution.fetchers))
+    }
+
+    /// Ends the tasks, what is being done first. To be awaited before the partitions are closed.
+    pub async fn end(self) {
+        self.tasks.end().await;
+    }
+}
+
+impl Distribution {
+    /// Takes `num.replica.fetchers`.
+    pub fn set_fetcher_count(&self, count: usize) {
+        if self.fetchers.fetcher_count.swap(count, Ordering::Relaxed) != count {
+            self.renew();
+        }
+    }
+
+    /// Gives each partition to its fetcher again, which then looks at the settings.
+    pub fn renew(&self) {
+        for partition in self.partitions.all() {
+            self.partitions.followed().add(partition.id());
+        }
+    }
+}
+
+/// Gives each partition that follows to its fetcher, and has any other one leave it: a leader takes
+/// a replica in a fetch for one that keeps up.
+async fn distribute(
+    partitions: Arc<Partitions>,
+    parts: Arc<FetcherParts>,
+    mut end: watch::Receiver<bool>,
+) {
+    let mut given: BTreeMap<FetcherId, Arc<Mailbox<Given>>> = BTreeMap::new();
+    let mut fetchers: BTreeMap<TopicIdPartition, FetcherId> = BTreeMap::new();
+    let mut catching_up = BTreeSet::new();
+    let mut tasks = JoinSet::new();
+    loop {
+        let followed = select! {
+            biased;
+            _ = end.wait_for(|end| *end) => break,
+            followed = partitions.followed().next() => followed,
+        };
+        for id in followed {
+            let partition = partitions.find(id).ok();
+            let next = partition.and_then(|partition| Some((partition.next_fetch()?, partition)));
+            let next = next
+                .map(|(next, partition)| (parts.fetcher_of(&partition, next.leader), partition));
+            let before = match &next {
+                Some((fetcher, _)) => fetchers.insert(id, *fetcher),
+                None => fetchers.remove(&id),
+            };
+            match next {
+                Some((fetcher, _)) if fetcher.is_catch_up() => catching_up.insert(id),
+                _ => catching_up.remove(&id),
+            };
+            parts.has_catch_up.store(!catching_up.is_empty(), Ordering::Relaxed);
+            if let Some(before) = before
+                && next.as_ref().is_none_or(|(fetcher, _)| *fetcher != before)
+                && let Some(given) = given.get(&before)
+            {
+                given.add(Given::Elsewhere(id));
+            }
+            let Some((fetcher, partition)) = next else {
+                continue;
+            };
+            let given = given.entry(fetcher).or_insert_with(|| {
+                let given = Arc::default();
+                let fetcher = Fetcher::new(fetcher, Arc::clone(&parts), Arc::clone(&given));
+                tasks.spawn(fetcher.run(end.clone()));
+                given
+            });
+            given.add(Given::Here(partition));
+        }
+    }
+    while let Some(ended) = tasks.join_next().await {
+        ended.expect("no fetcher panics, and nobody aborts it");
+    }
+}
+
+impl fmt::Debug for Replication {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.debug_struct("Replication").finish_non_exhaustive()
+    }
+}

@@ -1,0 +1,164 @@
+//! Truncated records that a follower has saved because they were, or may have been, committed.
+//!
+//! Possibly committed records are a finding of `cluster health` until an operator removes them.
+//! Other records expire after a week, or after `retention.ms` if that is shorter. A log that is
+//! replicated again is kept until the replica is in sync, because the leader's may be corrupt.
+//!
+//! Invariant: only a partition with saved records has a task.
+
+use std::path::Path;
+use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::time::Duration;
+
+use protocol::ids::Offset;
+use protocol::sync::lock;
+use protocol::topic::TopicPartition;
+use replica::Saving;
+use storage::log::{LogError, SavedKind, SavedRecords, UNCONFIRMED_RETENTION_MS};
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+use tracing::{info, warn};
+
+use super::LocalPartition;
+use context::findings::{Finding, RaisedFinding};
+
+/// The interval of checks for a directory that does not expire by its age.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+const EXPIRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
+
+/// The task that watches the saved records of a partition; it ends when this is dropped.
+#[derive(Debug, Default)]
+pub(super) struct SavedRecordsWatch {
+    partition: OnceLock<Weak<LocalPartition>>,
+    task: Mutex<JoinSet<()>>,
+}
+
+impl LocalPartition {
+    pub(super) async fn truncate(&self, to: Offset, saving: Saving) -> Result<(), LogError> {
+        let (log, now_ms) = (self.log(), self.shared.wall_ms());
+        if saving == Saving::None {
+            return log.truncate_to(to, now_ms).await.map(drop);
+        }
+        if let Some(path) = log.truncate_and_save(to, saving == Saving::Permanent, now_ms).await? {
+            self.log_truncation(to, saving, &path);
+            self.saved_records.restart();
+        }
+        Ok(())
+    }
+
+    pub(super) async fn truncate_and_discard(&self, to: Offset) -> Result<(), LogError> {
+        if let Some(path) = self.log().truncate_and_discard(to, self.shared.wall_ms()).await? {
+            self.log_truncation(to, Saving::Permanent, &path);
+        }
+        self.saved_records.restart();
+        Ok(())
+    }
+
+    /// Empties the log. Records from `offset` on are saved, because they are to be fetched again.
+    pub(super) async fn start_over(&self, offset: Offset) -> Result<(), LogError> {
+        let (log, now_ms) = (self.log(), self.shared.wall_ms());
+        if offset >= log.log_end_offset() {
+            return log.truncate_fully_and_start_at(offset, now_ms).await;
+        }
+        log.save_and_start_at(offset, now_ms).await?;
+        self.saved_records.restart();
+        Ok(())
+    }
+
+    /// Called once, when the partition is created.
+    pub(super) fn watch_saved_records(self: &Arc<Self>) {
+        self.saved_records.partition.get_or_init(|| Arc::downgrade(self));
+        if self.log().has_saved_records() {
+            self.saved_records.restart();
+        }
+    }
+
+    fn log_truncation(&self, to: Offset, saving: Saving, path: &Path) {
+        let (name, path) = (self.topic_partition(), path.display());
+        match saving {
+            Saving::Permanent => warn!(
+                "{name}: truncated the records from offset {to}, which may have been committed: \
+                 the leader does not have them, as after an unclean election; they are saved in \
+                 {path}"
+            ),
+            Saving::Temporary | Saving::None => info!(
+                "{name}: truncated the uncommitted records from offset {to}, which the leader does \
+                 not have; they are saved in {path}"
+            ),
+        }
+    }
+
+    /// Removes expired records, and returns the directories that remain.
+    async fn expire_saved_records(&self) -> Result<Vec<SavedRecords>, LogError> {
+        let config = self.log().config();
+        let retention_ms = config.retention_ms.unwrap_or(i64::MAX).min(UNCONFIRMED_RETENTION_MS);
+        let oldest_ms = self.shared.wall_ms().saturating_sub(retention_ms);
+        let mut remaining = Vec::new();
+        for saved in self.log().saved_records().await.map_err(LogError::Disk)? {
+            let is_kept = match saved.name.kind {
+                SavedKind::Committed => true,
+                SavedKind::Unconfirmed => saved.name.saved_ms >= oldest_ms,
+                SavedKind::Replaced => {
+                    !self.log_directory().is_full()
+                        && !self.registration().is_some_and(|it| it.is_in_isr)
+                }
+            };
+            if is_kept {
+                remaining.push(saved);
+            } else {
+                self.log().remove_saved_records(saved.name).await?;
+            }
+        }
+        Ok(remaining)
+    }
+
+    fn raise_finding(&self, saved: &SavedRecords) -> Option<RaisedFinding> {
+        let first_offset =
+            saved.first_offset.filter(|_| saved.name.kind == SavedKind::Committed)?;
+        let TopicPartition { topic, partition } = self.topic_partition();
+        let (parts, path) = (&self.shared.parts, saved.path.display());
+        Some(
+            parts.environment.findings.raise(Finding {
+                check: "truncated-records",
+                is_critical: false,
+                message: format!(
+                    "Broker {} has truncated records of {topic}-{partition} from offset \
+                     {first_offset} that may have been committed, because the leader does not have \
+                     them. They are saved in {path}.",
+                    parts.settings.local
+                ),
+                next_step: "Produce them again with `klamm log replay` on that broker's machine, \
+                        or discard them. Then delete the directory."
+                    .to_owned(),
+                partitions: vec![(topic.to_string(), *partition)],
+            }),
+        )
+    }
+}
+
+impl SavedRecordsWatch {
+    fn restart(&self) {
+        let mut task = JoinSet::new();
+        task.spawn(watch(self.partition.get().cloned().unwrap_or_default()));
+        *lock(&self.task) = task;
+    }
+}
+
+async fn watch(partition: Weak<LocalPartition>) {
+    let (mut _findings, mut interval) = (Vec::new(), CHECK_INTERVAL);
+    while let Some(partition) = partition.upgrade() {
+        match partition.expire_saved_records().await {
+            Ok(saved) if saved.is_empty() => return,
+            Ok(saved) => {
+                let only_expire = saved.iter().all(|it| it.name.kind == SavedKind::Unconfirmed);
+                interval = if only_expire { EXPIRY_INTERVAL } else { CHECK_INTERVAL };
+                _findings = saved.iter().filter_map(|it| partition.raise_finding(it)).collect();
+            }
+            Err(error) => {
+                warn!("check the saved records of {}: {error}", partition.topic_partition());
+            }
+        }
+        drop(partition);
+        sleep(interval).await;
+    }
+}

@@ -1,0 +1,217 @@
+//! This broker's state of `__remote_log_metadata`, and its writes to that topic.
+//!
+//! Invariant: the state changes only by the replay. A write is complete when it has been replayed.
+
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+use std::time::Duration;
+
+use protocol::compression::Compressor;
+use protocol::generated::ProduceRequest;
+use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
+use protocol::ids::{BrokerId, Offset};
+use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
+use protocol::topic_names::REMOTE_LOG_METADATA;
+use protocol::wire::{Records, Writer};
+use protocol::{Backoff, ErrorCode, Uuid};
+use tier::{
+    Damage, PartitionName, RemoteMetadata, RemotePartition, RemoteSegment, SegmentState,
+    metadata_partition,
+};
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+
+use super::{RemoteLog, TierError, name_of};
+use context::broker_peers::BrokerPeers;
+use partitions::{Download, LocalPartition, Unavailable};
+
+pub(super) const BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
+pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
+const PRODUCE_TIMEOUT_MS: i32 = 10_000;
+
+pub(super) struct MetadataTopic {
+    state: RwLock<Replayed>,
+    /// Notified after each change of the state.
+    changes: watch::Sender<()>,
+    writers: BrokerPeers,
+}
+
+pub(super) struct Replayed {
+    pub(super) metadata: RemoteMetadata,
+    /// For each partition of the topic: whether the replay has reached an end that it had since
+    /// this broker started.
+    pub(super) is_loaded: Vec<bool>,
+    /// Ends when the next partition is loaded.
+    loading: Arc<Download>,
+}
+
+impl Replayed {
+    pub(super) fn replace(&mut self, metadata: RemoteMetadata) {
+        self.is_loaded = vec![false; metadata.positions.len()];
+        self.metadata = metadata;
+    }
+
+    /// Returns whether that is a change.
+    pub(super) fn set_loaded(&mut self, index: usize) -> bool {
+        let is_new = !std::mem::replace(&mut self.is_loaded[index], true);
+        if is_new {
+            std::mem::replace(&mut self.loading, Download::new()).end();
+        }
+        is_new
+    }
+
+    /// The partition of the topic that has the records of a partition, if that is loaded.
+    pub(super) fn loaded_index(&self, topic_id: Uuid, partition: i32) -> Option<usize> {
+        let index = metadata_partition(topic_id, partition, self.is_loaded.len());
+        self.is_loaded.get(index)?.then_some(index)
+    }
+}
+
+impl MetadataTopic {
+    pub(super) fn new(writers: BrokerPeers) -> Self {
+        let (metadata, is_loaded) = Default::default();
+        let state = RwLock::new(Replayed { metadata, is_loaded, loading: Download::new() });
+        Self { state, changes: watch::Sender::default(), writers }
+    }
+
+    pub(super) fn read(&self) -> RwLockReadGuard<'_, Replayed> {
+        self.state.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn change<T>(&self, change: impl FnOnce(&mut Replayed) -> T) -> T {
+        let mut state = self.state.write().unwrap_or_else(PoisonError::into_inner);
+        let result = change(&mut state);
+        drop(state);
+        self.changes.send_replace(());
+        result
+    }
+
+    /// # Errors
+    /// While the metadata of the partition is loading.
+    pub(super) fn with<T>(
+        &self,
+        partition: &LocalPartition,
+        look: impl FnOnce(&RemotePartition) -> T,
+    ) -> Result<T, Unavailable> {
+        let (state, id) = (self.read(), partition.id());
+        if state.loaded_index(id.topic_id, id.partition).is_none() {
+            return Err(Unavailable::Pending(Arc::clone(&state.loading)));
+        }
+        Ok(match state.metadata.get(id.topic_id, id.partition) {
+            Some(segments) => look(segments),
+            None => look(&RemotePartition::new(name_of(partition))),
+        })
+    }
+
+    pub(super) fn state_of(&self, name: &PartitionName, id: Uuid) -> Option<SegmentState> {
+        Some(self.read().metadata.get(name.topic_id, name.partition)?.get(id)?.state)
+    }
+
+    pub(super) fn set_damage(&self, name: &PartitionName, id: Uuid, damage: Option<Damage>) {
+        self.change(|state| {
+            if let Some(segments) = state.metadata.get_mut(name.topic_id, name.partition) {
+                segments.set_damage(id, damage);
+            }
+        });
+    }
+}
+
+impl RemoteLog {
+    /// Records the next state of some segments of a partition, and waits for its replay. The replay
+    /// ignores a state that another broker has made obsolete.
+    ///
+    /// # Errors
+    /// When that takes too long. The records may still be written.
+    pub(super) async fn publish(
+        &self,
+        name: &PartitionName,
+        segments: &[Arc<RemoteSegment>],
+        state: SegmentState,
+    ) -> Result<(), TierError> {
+        if segments.is_empty() {
+            return Ok(());
+        }
+        let index = self.topic.read().loaded_index(name.topic_id, name.partition);
+        let index = index.ok_or(TierError::Interrupted)?;
+        let batch = self.batch(name, segments, state);
+        let batch =
+            batch.map_err(|error| TierError::Failed(format!("encode metadata: {error}")))?;
+        let mut last_error = ErrorCode::REQUEST_TIMED_OUT;
+        let write = async {
+            let mut failure_count = 0;
+            let base_offset = loop {
+                match self.produce(index, &batch).await {
+                    Ok(base_offset) => break base_offset,
+                    Err(error) => (last_error, failure_count) = (error, failure_count + 1),
+                }
+                sleep(BACKOFF.delay(failure_count)).await;
+            };
+            let mut changes = self.topic.changes.subscribe();
+            let position = || self.topic.read().metadata.positions.get(index).map(|it| it.offset);
+            while position() <= Some(base_offset) && changes.changed().await.is_ok() {}
+        };
+        let limit = Duration::from_millis(self.settings().metadata_topic.write_timeout_ms);
+        let written = self.unless_ended(timeout(limit, write)).await?;
+        written.map_err(|_| {
+            TierError::Failed(format!("write to {REMOTE_LOG_METADATA}-{index}: {last_error}"))
+        })
+    }
+
+    fn batch(
+        &self,
+        name: &PartitionName,
+        segments: &[Arc<RemoteSegment>],
+        state: SegmentState,
+    ) -> Result<Vec<u8>, Box<dyn std::error::Error + Send + Sync>> {
+        let event_ms = self.parts.environment.clock.wall_ms();
+        let mut batch = BatchBuilder::new(BatchTemplate::new(0));
+        for segment in segments {
+            let next = RemoteSegment {
+                state,
+                broker: self.local,
+                event_ms,
+                ..RemoteSegment::clone(segment)
+            };
+            let mut value = Writer::new();
+            next.record(name).encode_frame(&mut value, 0)?;
+            let value = Some(value.buffer());
+            batch.append(&NewRecord { timestamp_ms: event_ms, key: None, value, headers: &[] })?;
+        }
+        Ok(batch.finish(&mut Compressor::new())?)
+    }
+
+    async fn produce(&self, index: usize, batch: &[u8]) -> Result<Offset, ErrorCode> {
+        let (index, topic_id) = (index as i32, self.topic.read().metadata.topic_id);
+        let leader = self
+            .parts
+            .metadata
+            .current()
+            .image
+            .topics()
+            .partition(topic_id, index)
+            .map(|it| it.leader);
+        let leader = leader.filter(|id| *id >= 0).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
+        let data = PartitionProduceData { index, records: Some(Records::Inline(batch)) };
+        let topic = TopicProduceData {
+            name: REMOTE_LOG_METADATA.into(),
+            topic_id,
+            partition_data: vec![data],
+        };
+        let request = ProduceRequest {
+            acks: -1,
+            timeout_ms: PRODUCE_TIMEOUT_MS,
+            topic_data: vec![topic],
+            ..ProduceRequest::default()
+        };
+        let response =
+            self.topic.writers.ask(BrokerId(leader), RESPONSE_TIMEOUT, |_| request).await;
+        let result = response.ok().and_then(|response| {
+            let response = response.decode().ok()?;
+            let result = response.responses.first()?.partition_responses.first()?;
+            Some((result.error_code, Offset(result.base_offset)))
+        });
+        match result.ok_or(ErrorCode::NETWORK_EXCEPTION)? {
+            (ErrorCode::NONE, base_offset) => Ok(base_offset),
+            (error, _) => Err(error),
+        }
+    }
+}

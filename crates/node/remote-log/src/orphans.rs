@@ -1,0 +1,156 @@
+//! Deletes the remote segments of topics that were deleted or are no longer tiered.
+//!
+//! Departure from Kafka, where only the last leader tries, once. Here the leader of the partition
+//! of `__remote_log_metadata` does it, and any other broker after a grace period: that leader may
+//! be a broker of Kafka.
+//!
+//! Invariant: a segment is an orphan only by cluster metadata that is newer than its records. A
+//! broker that lags would otherwise take a new topic for a deleted one. Restored metadata is older,
+//! so the restore sets `klamm.remote.storage.keep.orphans`.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use metadata::image::MetadataImage;
+use protocol::ErrorCode;
+use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
+use protocol::generated::{DescribeQuorumRequest, DescribeQuorumResponse};
+use protocol::ids::Offset;
+use protocol::topic::METADATA_TOPIC;
+use tier::{PartitionName, RemoteSegment, SegmentState};
+use tokio::time::timeout;
+use tracing::{info, warn};
+
+use super::expiration::DELETED_COUNT_MAX;
+use super::metadata_topic::RESPONSE_TIMEOUT;
+use super::status::CHECK;
+use super::upkeep::FirstSeen;
+use super::{RemoteLog, TierError};
+use context::effective_config::TopicConfigs;
+use context::findings::Finding;
+
+type Orphans = Vec<(PartitionName, Vec<Arc<RemoteSegment>>)>;
+
+impl RemoteLog {
+    pub(super) async fn delete_orphans(self: Arc<Self>) {
+        let (mut seen, mut is_failing) = (FirstSeen::default(), false);
+        let mut _raised = None;
+        while self.sleep(Duration::from_millis(self.settings().interval_ms)).await.is_ok() {
+            let orphans = self.due_orphans(&mut seen);
+            let finding = kept_finding(&orphans).filter(|_| self.settings().keeps_orphans);
+            _raised = finding.map(|it| self.parts.environment.findings.raise(it));
+            let deleted = self.delete_confirmed(orphans).await;
+            if let (Err(error @ TierError::Failed(_)), false) = (&deleted, is_failing) {
+                warn!("deleting the remote segments of a deleted topic has failed: {error}");
+            }
+            is_failing = deleted.is_err();
+        }
+    }
+
+    fn due_orphans(&self, seen: &mut FirstSeen) -> Orphans {
+        let (published, now_ms) = (self.parts.metadata.current(), self.now_ms());
+        let topics = published.image.topics();
+        self.topic.change(|state| state.metadata.forget_deleted(|id| topics.by_id(id).is_some()));
+        let state = self.topic.read();
+        let mut last = None;
+        let orphaned = Vec::from_iter(state.metadata.partitions().filter(|it| {
+            // The partitions of a topic are adjacent.
+            last.take_if(|(topic_id, _)| *topic_id != it.name.topic_id);
+            it.segments().len() > 0
+                && last
+                    .get_or_insert_with(|| {
+                        (it.name.topic_id, self.is_orphaned(&it.name, &published.image))
+                    })
+                    .1
+        }));
+        seen.update(orphaned.iter().map(|it| it.name.topic_id), now_ms);
+        let due = orphaned.into_iter().filter_map(|partition| {
+            let name = &partition.name;
+            let index = state.loaded_index(name.topic_id, name.partition)?;
+            let leader = topics.partition(state.metadata.topic_id, index as i32)?.leader;
+            let is_late = seen.age_ms(name.topic_id, now_ms) >= self.grace_ms();
+            let is_due = |segment: &&Arc<RemoteSegment>| {
+                is_late || leader == self.local.0 && segment.state != SegmentState::CopyStarted
+            };
+            let segments = Vec::from_iter(partition.segments().filter(is_due).cloned());
+            (!segments.is_empty()).then(|| (name.clone(), segments))
+        });
+        due.collect()
+    }
+
+    async fn delete_confirmed(&self, orphans: Orphans) -> Result<(), TierError> {
+        if orphans.is_empty() || self.settings().keeps_orphans {
+            return Ok(());
+        }
+        let caught_up =
+            self.unless_ended(timeout(RESPONSE_TIMEOUT, self.catch_up_with_controller())).await?;
+        let caught_up = caught_up.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
+        caught_up.map_err(|error| TierError::Failed(format!("describe the quorum: {error}")))?;
+        let deletions = stream::iter(orphans).map(|(name, it)| self.delete_partition(name, it));
+        deletions.buffer_unordered(self.settings().deletion_count_max).try_collect().await
+    }
+
+    async fn delete_partition(
+        &self,
+        name: PartitionName,
+        segments: Vec<Arc<RemoteSegment>>,
+    ) -> Result<(), TierError> {
+        let mut deleted_count = 0;
+        for segments in segments.chunks(DELETED_COUNT_MAX) {
+            if !self.may_delete(&name, true).await?
+                || !self.is_orphaned(&name, &self.parts.metadata.current().image)
+            {
+                break;
+            }
+            let mut left = segments.to_vec();
+            left.retain(|segment| self.topic.state_of(&name, segment.id).is_some());
+            self.delete(&name, &left).await?;
+            deleted_count += left.len();
+        }
+        if deleted_count > 0 {
+            info!("deleted {deleted_count} remote segments of the former {name}");
+        }
+        Ok(())
+    }
+
+    /// Waits until this broker has applied all metadata that is committed now.
+    async fn catch_up_with_controller(&self) -> Result<(), ErrorCode> {
+        let partitions = vec![PartitionData { partition_index: 0 }];
+        let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions }];
+        let response = self.parts.controller.ask(&DescribeQuorumRequest { topics }, 2).await?;
+        let response: DescribeQuorumResponse<'_> = response.decode()?;
+        let quorum = response.topics.first().and_then(|topic| topic.partitions.first());
+        let quorum = quorum.ok_or(response.error_code)?;
+        // A new controller has no high watermark at first.
+        if quorum.error_code != ErrorCode::NONE || quorum.high_watermark <= 0 {
+            return Err(ErrorCode::NOT_CONTROLLER);
+        }
+        self.parts.metadata.wait_until_applied(Offset(quorum.high_watermark)).await;
+        Ok(())
+    }
+
+    fn is_orphaned(&self, name: &PartitionName, image: &MetadataImage) -> bool {
+        let topic = image.topics().by_id(name.topic_id);
+        topic.is_none_or(|topic| {
+            *topic.name == *name.topic.as_str()
+                && self.parts.config.of_topic(&name.topic, image).log.tier.is_none()
+        })
+    }
+}
+
+fn kept_finding(orphans: &Orphans) -> Option<Finding> {
+    let (name, _) = orphans.first()?;
+    let next_step = "Copy the objects that you need. Then run `klamm configs --alter \
+                     --broker-defaults --delete-config klamm.remote.storage.keep.orphans`.";
+    Some(Finding {
+        check: CHECK,
+        is_critical: false,
+        message: format!(
+            "The store keeps segments of partitions that the cluster lacks or does not tier, such \
+             as {name}."
+        ),
+        next_step: next_step.to_owned(),
+        partitions: Vec::new(),
+    })
+}
