@@ -1,30 +1,6 @@
-//! Everything that a ZooKeeper server decodes: requests, packets of other servers, and log records.
-//!
-//! No input panics, and a decoded value survives a round trip.
+//! Passes the inputs of libFuzzer to `tests/fuzz/src/jute.rs`.
 
 #![no_main]
 #![forbid(unsafe_code)]
 
-use std::fmt::Debug;
-
-use libfuzzer_sys::fuzz_target;
-use znode::wire::{
-    ConnectRequest, Hello, Jute, LogRecord, Operations, ServerStatus, SnapshotZnode, Submission,
-};
-
-fuzz_target!(|input: &[u8]| {
-    check::<ConnectRequest>(input);
-    // A list of requests of any kind.
-    check::<Operations>(input);
-    check::<Hello>(input);
-    check::<ServerStatus>(input);
-    check::<Submission>(input);
-    check::<LogRecord>(input);
-    check::<SnapshotZnode>(input);
-});
-
-fn check<T: Jute + Debug + PartialEq>(mut input: &[u8]) {
-    if let Ok(value) = T::decode(&mut input) {
-        assert_eq!(T::decode(&mut &value.to_bytes()[..]), Ok(value));
-    }
-}
+libfuzzer_sys::fuzz_target!(|input: &[u8]| fuzz_targets::jute::run(input));

@@ -1,25 +1,6 @@
-//! A key store and a trust store of any format, and a peer's certificate. No input panics.
+//! Passes the inputs of libFuzzer to `tests/fuzz/src/stores.rs`.
 
 #![no_main]
 #![forbid(unsafe_code)]
 
-use libfuzzer_sys::fuzz_target;
-use security::Secret;
-use security::tls::{Purpose, StoreFiles, Stores, Timestamp, TlsConfig, TrustStore};
-
-const NOW: Timestamp = Timestamp(1_800_000_000);
-
-fuzz_target!(|bytes: &[u8]| {
-    let files = StoreFiles { key_store: Secret::new(bytes), trust_store: Secret::new(bytes) };
-    // Without a store password, no digest keeps a changed JKS file from the parser.
-    for location in ["ssl.keystore.location", "ssl.truststore.location"] {
-        let lookup = |key| match key {
-            "ssl.key.password" => Some("key-secret"),
-            key => (key == location).then_some("store"),
-        };
-        let config = TlsConfig::read(lookup).expect("the settings are valid");
-        let _ = Stores::parse(&config, &files).map(|it| it.problems(&[Purpose::Server], NOW));
-    }
-    let trust = TrustStore::new(Vec::new());
-    assert!(trust.verify(&bytes.into(), &[bytes.into()], Purpose::Client, None, NOW).is_err());
-});
+libfuzzer_sys::fuzz_target!(|input: &[u8]| fuzz_targets::stores::run(input));

@@ -1,6 +1,7 @@
 //! All checks that have to pass before a merge, except for the comparison with Apache Kafka.
 
 mod api;
+mod features;
 mod lint;
 mod macos;
 
@@ -21,11 +22,11 @@ const STAGES: &[Stage] = &[
     Stage { name: "Python, Go, JavaScript", work: lint::run },
     Stage { name: "workflows", work: check_workflows },
     Stage { name: "dependencies", work: check_dependencies },
+    Stage { name: "features", work: features::check },
     Stage { name: "packages", work: check_packages },
     Stage { name: "lints", work: check_lints },
     Stage { name: "documentation", work: build_documentation },
-    Stage { name: "tests", work: |root| cargo(root, &["test", "--workspace", "--locked"]) },
-    Stage { name: "fuzz targets", work: check_fuzz_targets },
+    Stage { name: "tests", work: |root| workspace::run(&mut workspace::whole(root, "test")) },
 ];
 
 /// Added by `--full`: each compiles most of the workspace again. `.ci/checks.txt` schedules them.
@@ -97,13 +98,6 @@ fn check_lints(root: &Path) -> Result<()> {
     cargo(root, &["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"])?;
     // In the workspace, it always has the feature `schemas`.
     cargo(root, &["clippy", "--package", "klamm-streams", "--locked", "--", "-D", "warnings"])
-}
-
-/// Checks that the fuzz targets compile; running them needs a nightly compiler (`cargo xtask
-/// fuzz`).
-fn check_fuzz_targets(root: &Path) -> Result<()> {
-    let arguments = ["clippy", "--locked", "--", "-D", "warnings"];
-    workspace::run(workspace::cargo(&root.join("fuzz")).args(arguments))
 }
 
 fn build_documentation(root: &Path) -> Result<()> {

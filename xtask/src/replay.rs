@@ -1,10 +1,10 @@
 //! Repeats runs of the cluster simulation event by event.
 //!
 //! Several nodes wait for the same things there, and tokio draws lots who is woken first. It takes
-//! a seed for that only when it is built with `--cfg tokio_unstable`, so this has a target folder
-//! of its own, and is not part of `cargo xtask ci`.
+//! a seed for that only when it is built with `--cfg tokio_unstable`, as in `.ci/run`. Without that
+//! flag in `RUSTFLAGS`, this command builds the simulation in a separate target folder.
 
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -12,6 +12,7 @@ use anyhow::{Context, Result, ensure};
 use crate::workspace;
 
 const TARGET: &str = "target/replay";
+const SEEDED_RUNTIME: &str = "--cfg tokio_unstable";
 
 /// Runs `sim --cluster`, or `--streams` or `--tier` if the arguments start with that option, in two
 /// processes, and compares their output.
@@ -19,16 +20,24 @@ const TARGET: &str = "target/replay";
 /// # Errors
 /// When it does not build, a promise is broken, or the runs differ.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    let mut build = workspace::cargo(root);
-    build.args(["build", "--profile=test", "--package", "sim", "--target-dir", TARGET]);
-    workspace::run(build.env("RUSTFLAGS", "--cfg tokio_unstable"))?;
+    let simulation = seeded_simulation(root)?;
     let has_subject = arguments.first().is_some_and(|it| it == "--streams" || it == "--tier");
     let once = || {
-        let mut program = Command::new(root.join(TARGET).join("debug/sim"));
+        let mut program = Command::new(&simulation);
         workspace::output(program.args((!has_subject).then_some("--cluster")).args(arguments))
     };
     let first = once()?;
     print!("{}", String::from_utf8(first.clone()).context("read what the simulation says")?);
     ensure!(once()? == first, "compare two runs: the same seed has led to other events");
     Ok(())
+}
+
+fn seeded_simulation(root: &Path) -> Result<PathBuf> {
+    if std::env::var("RUSTFLAGS").is_ok_and(|flags| flags.contains(SEEDED_RUNTIME)) {
+        return workspace::built(root, "sim");
+    }
+    let mut build = workspace::cargo(root);
+    build.args(["build", "--package", "sim", "--target-dir", TARGET]);
+    workspace::run(build.env("RUSTFLAGS", SEEDED_RUNTIME))?;
+    Ok(root.join(TARGET).join("debug/sim"))
 }

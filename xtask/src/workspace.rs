@@ -10,8 +10,10 @@ use anyhow::{Context, Result, ensure};
 
 /// Set for a process whose parent has called [`built`].
 pub(crate) const IS_BUILT: &str = "KLAMM_XTASK_IS_BUILT";
-const BUILD_WITH_TESTS: [&str; 7] =
-    ["build", "--quiet", "--profile=test", "--workspace", "--tests", "--bins", "--examples"];
+/// `.ci/run` sets this variable, so that its one build also has the known bugs of `mutants`.
+const WITH_MUTANTS: &str = "KLAMM_BUILD_MUTANTS";
+/// The option that compiles the known bugs. No bug is active unless `KLAMM_MUTANT` names it.
+pub(crate) const MUTANTS: &str = "--features=klamm-protocol/mutants";
 
 /// The folder of the workspace. Taken from Cargo at run time, not at compile time, so that two
 /// checkouts that share a target folder do not check each other.
@@ -31,18 +33,25 @@ pub(crate) fn cargo(folder: &Path) -> Command {
     command
 }
 
-/// Builds the program of `package`, unoptimised, and says where it is.
+/// Returns a Cargo command for all members. Every debug build goes through this function, so that
+/// all builds have the same features and share their libraries.
+pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {
+    let mut command = cargo(root);
+    command.args([subcommand, "--workspace", "--locked"]);
+    command.args(std::env::var_os(WITH_MUTANTS).map(|_| MUTANTS));
+    command
+}
+
+/// Builds all programs without optimization, and returns the path of the program of `package`.
 ///
-/// All others and the tests are built with it: alone it would want fewer features of the
-/// dependencies, which would all be built once more after `cargo test`. Only the first call runs
-/// Cargo, so later calls do not wait for its lock.
+/// Only the first call runs Cargo, so later calls do not wait for its lock.
 ///
 /// # Errors
 /// When it does not build.
 pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
     static HAS_BUILT: AtomicBool = AtomicBool::new(false);
     if !HAS_BUILT.load(Ordering::Relaxed) && std::env::var_os(IS_BUILT).is_none() {
-        run(cargo(root).args(BUILD_WITH_TESTS))?;
+        run(whole(root, "build").args(["--quiet", "--bins", "--examples"]))?;
         HAS_BUILT.store(true, Ordering::Relaxed);
     }
     Ok(target(root).join("debug").join(package))

@@ -26,7 +26,8 @@ fn test(root: &Path) -> Command {
     // A background job of a shell ignores SIGINT. The tools would inherit that, and Ctrl+C could
     // not stop them.
     let mut command = Command::new("env");
-    command.args(["--default-signal=INT", "cargo", "test", "--workspace"]);
+    let cargo = workspace::whole(root, "test");
+    command.arg("--default-signal=INT").arg(cargo.get_program()).args(cargo.get_args());
     command.args(["--test", "cli", "tour::"]).current_dir(root);
     command
 }

@@ -2,8 +2,8 @@
 //! found by the tests beside that code and by a simulation.
 //!
 //! The bugs are in the code as `protocol::mutant!`, and one build with the feature `mutants` of
-//! `protocol` holds them all. It shares its target folder with other builds: the feature changes
-//! no crate from outside, so none is built once more.
+//! `protocol` holds them all. The build of `.ci/run` has that feature, so there this command
+//! compiles nothing. Elsewhere it compiles our crates again, but no external crate.
 
 mod hunt;
 mod known_bugs;

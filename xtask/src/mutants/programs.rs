@@ -45,12 +45,11 @@ struct Program {
 
 /// Builds the programs; the unit tests of crates are left out if it has to be quick.
 pub(super) fn build(root: &Path, is_quick: bool) -> Result<Programs> {
-    let mut command = workspace::cargo(root);
-    // All of the workspace, so that the crates from outside have the features of other builds.
-    command.args(["test", "--no-run", "--workspace", "--features", "klamm-protocol/mutants"]);
+    let mut command = workspace::whole(root, "test");
+    command.args(["--no-run", workspace::MUTANTS]);
     command.arg("--message-format=json-render-diagnostics");
     command.args(TESTS.iter().flat_map(|test| ["--test", test]));
-    command.args((!is_quick).then_some("--lib"));
+    command.args((!is_quick).then_some(["--lib", "--test", "node"]).into_iter().flatten());
     let said = workspace::output(command.stderr(Stdio::inherit()))?;
     let said = String::from_utf8(said).context("read what cargo says")?;
     let mut programs = BTreeMap::new();

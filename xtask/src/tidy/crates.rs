@@ -11,6 +11,10 @@ use crate::workspace;
 /// compiler.
 const WORKSPACES: &[&str] = &["Cargo.toml", "fuzz/Cargo.toml"];
 
+/// The crate that only unifies features. It has no code, so the rules for crates do not apply to
+/// it, and every crate may have it as a dev-dependency.
+const FEATURES: &str = "features";
+
 /// A crate of ours.
 #[derive(Debug)]
 pub(super) struct Crate {
@@ -51,15 +55,19 @@ fn parse(root: &Path, metadata: &Value) -> Result<Vec<Crate>> {
     let packages = metadata["packages"].as_array().context("metadata has no packages")?;
     packages
         .iter()
+        .filter(|package| package["name"] != FEATURES)
         .map(|package| {
             let manifest = Path::new(text(package, "manifest_path")?);
             let folder = manifest.parent().and_then(|folder| folder.strip_prefix(root).ok());
             let folder = folder.with_context(|| format!("{} is elsewhere", manifest.display()))?;
             let dependencies = package["dependencies"].as_array().context("no dependencies")?;
+            let dependencies = dependencies
+                .iter()
+                .filter(|each| each["name"] != FEATURES || each["kind"] != "dev");
             Ok(Crate {
                 name: text(package, "name")?.to_owned(),
                 folder: folder.to_string_lossy().into_owned(),
-                dependencies: dependencies.iter().map(dependency).collect::<Result<_>>()?,
+                dependencies: dependencies.map(dependency).collect::<Result<_>>()?,
             })
         })
         .collect()
@@ -88,6 +96,7 @@ mod tests {
             "dependencies": [
                 { "name": "protocol", "kind": null, "path": "/tree/crates/protocol" },
                 { "name": "proptest", "kind": "dev" },
+                { "name": "features", "kind": "dev", "path": "/tree/tests/features" },
             ],
         }] });
         let crates = parse(Path::new("/tree"), &metadata).unwrap();

@@ -319,7 +319,8 @@ const LAYERS: &[Layer] = &[
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),
     chore("compat-storage", &["protocol", "storage"]),
-    chore("fuzz", &["protocol", "security", "znode", "schema-formats"]),
+    chore("fuzz-targets", &["protocol", "security", "znode", "schema-formats"]),
+    chore("fuzz", &["fuzz-targets"]),
     chore("load-klamm", &["client"]),
     chore("load-streams", &["client", "streams"]),
     chore("load-groups", &["client"]),
@@ -354,6 +355,7 @@ const BANNED_IN_PURE: &[(&str, &str)] = &[
 const ANYHOW_ALLOWED: &[&str] = &[
     "compat-quorum",
     "compat-storage",
+    "fuzz-targets",
     "inspection",
     "klamm",
     "load-klamm",
@@ -393,7 +395,8 @@ pub(super) fn wrong_edges(each: &Crate) -> Vec<Finding> {
 }
 
 fn wrong_inside(layer: &Layer, used: &str) -> Option<String> {
-    let may_use = layer.may_use.contains(&short_name(used));
+    // A crate depends on itself to enable one of its features in tests.
+    let may_use = layer.name == short_name(used) || layer.may_use.contains(&short_name(used));
     (!may_use).then(|| format!("`{}` may not use `{used}`", layer.name))
 }
 

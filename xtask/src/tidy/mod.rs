@@ -19,6 +19,7 @@ mod naming;
 mod pages;
 mod platform;
 mod source;
+mod targets;
 mod wording;
 
 use std::fmt;
@@ -82,6 +83,8 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     findings.extend(crates.iter().flat_map(layers::wrong_edges));
     findings.extend(crates.iter().flat_map(|each| fences::missing(each, &files)));
     findings.extend(crates.iter().flat_map(|each| cycles::import_cycles(each, &files)));
+    findings.extend(crates.iter().flat_map(|each| targets::large_crate(each, &files)));
+    findings.extend(crates.iter().flat_map(|each| targets::wrong_test_settings(each, &files)));
     findings.extend(dependencies::not_as_used(&crates, &files));
     findings.extend(checks::not_scheduled(&files));
     findings.extend(checkout::differs_on_windows(root)?);

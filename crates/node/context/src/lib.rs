@@ -1,5 +1,6 @@
 //! The context that all parts of a node share: the environment (disk, network, clocks and random
-//! numbers), the committed metadata, the effective configuration, authorization, quotas and metrics.
+//! numbers), the committed metadata, the effective configuration, authorization, quotas and
+//! metrics.
 //!
 //! This crate is the lowest of the node's six shell crates, so it knows nothing about partitions,
 //! coordinators or the controller.

@@ -1,5 +1,5 @@
-//! The shells of the group, transaction and share coordinators, and their counterparts on the leader
-//! of a partition.
+//! The shells of the group, transaction and share coordinators, and their counterparts on the
+//! leader of a partition.
 //!
 //! The crate `coordinator` makes the decisions. This crate loads and appends their records, fires
 //! their timers, and sends their requests to other brokers.
