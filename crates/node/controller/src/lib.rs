@@ -41,9 +41,7 @@ mod channel;
 mod commits;
 mod elections;
 pub mod lifecycle;
-mod queue;
 mod registration;
-mod remote;
 mod request;
 mod run;
 mod serving;
@@ -53,7 +51,7 @@ mod voter_probes;
 pub use activation::read_bootstrap_records;
 pub use api::{check_token_creation, list_reassignments, response_without_token};
 pub use channel::ControllerChannel;
-pub use remote::{RemoteController, describe_quorum_request};
+pub use channel::remote::{RemoteController, describe_quorum_request};
 
 use broker_watch::{BrokerWatch, DeadBrokers};
 use config::{AdvertisedListener, BrokerConfig};
@@ -66,7 +64,7 @@ use context::telemetry::ControllerMetrics;
 use metadata::VersionedRecord;
 use metadata::controller::SessionRules;
 use protocol::Uuid;
-use queue::CallQueue;
+use channel::queue::CallQueue;
 use quorum::Quorum;
 use std::sync::Arc;
 use tokio::sync::{oneshot, watch};
@@ -136,7 +134,7 @@ impl LocalController {
     /// Starts on the control runtime; it becomes active when its node leads the quorum. `others` is
     /// the way to the controllers of other nodes.
     pub fn start(parts: ControllerParts, others: Option<RemoteController>) -> Self {
-        let (sender, calls) = queue::new();
+        let (sender, calls) = channel::queue::new();
         let channel = ControllerChannel::new(sender, others, parts.environment.clock.clone());
         let (activity, is_active) = watch::channel(false);
         let (stop, stopped) = oneshot::channel();

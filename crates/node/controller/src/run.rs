@@ -8,7 +8,7 @@
 use super::activation::activate;
 use super::active::WriteError;
 use super::commits::refuse;
-use super::queue::CallQueue;
+use crate::channel::queue::CallQueue;
 use super::serving::Serving;
 use super::{ControllerParts, Events};
 use protocol::ErrorCode;

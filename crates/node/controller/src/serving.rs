@@ -10,7 +10,7 @@ use super::broker_watch::DeadBrokers;
 use super::channel::Call;
 use super::commits::{self, Answer, Waiting, refuse};
 use super::elections::ElectionTimes;
-use super::queue::CallQueue;
+use crate::channel::queue::CallQueue;
 use super::request::ControllerRequest;
 use super::voter_probes::{Probed, VoterProbes};
 use super::{api, audited};

@@ -5,8 +5,14 @@
 //! [`Partitions::reconcile`], then [`Partitions::apply`] with all that is in it;
 //! [`start_upkeep`]. At a stop: there are no more appends; the upkeep ends; [`Partitions::close`].
 //!
-//! Not the job of this module: requests, sessions and quotas; connections to other brokers, and
-//! changes of in-sync replicas on their way to the controller (`replication`).
+//! Each module uses only the modules below it in this table:
+//!
+//! | module | responsibility |
+//! |---|---|
+//! | `replication`, `fetch_sessions` | the fetches of followers, ISR changes, and fetch sessions |
+//! | `upkeep` | background work: retention, compaction, scrubbing, moves and stalls |
+//! | `table` | the set of replicas: assignments, strays and reconciliation |
+//! | `partition` | one replica: append, read, follow and wait |
 //!
 //! Invariants:
 //! - A partition is identified by topic id and index: a topic that is deleted and created again
@@ -21,47 +27,13 @@
 #![forbid(unsafe_code)]
 #![allow(missing_docs, reason = "a comment that repeats a name and its type says nothing")]
 
-mod absence;
-mod append;
-mod apply;
-mod assign;
-mod awaited_flushes;
-mod candidacy;
-mod compaction;
-mod deadlines;
-mod delete_records;
-mod durability;
 pub mod fetch_sessions;
-mod following;
-mod gauges;
-mod in_doubt;
-mod isr_changes;
-mod known_producers;
-mod local_partition;
-mod log_changes;
-mod log_effects;
-mod log_reports;
-mod mailbox;
-mod moves;
-mod offsets;
-mod produce_window;
-mod read;
-mod read_errors;
-mod reconciliation;
+mod partition;
 pub mod replica_metadata;
 pub mod replication;
-mod retry;
-mod saved_records;
-mod scrubbing;
-mod shared;
-mod stalls;
-mod status;
-mod strays;
 mod table;
 pub mod testing;
-mod tiering;
 mod upkeep;
-mod wait;
 
 #[cfg(test)]
 mod tests;
@@ -76,41 +48,39 @@ use storage::directories::{LogDirectories, LogDirectory, TopicIdPartition};
 use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
-pub use append::{Ack, PendingAck, ProduceAppend, ProduceFailure};
-pub use apply::{AppliedReplicas, ElectedReplica};
-pub(crate) use compaction::Compaction;
-pub use compaction::Throttle;
-pub(crate) use following::FollowerStep;
-pub use gauges::CompactionGauges;
-pub(crate) use isr_changes::IsrChange;
-pub use local_partition::LocalPartition;
-pub use log_reports::LogReporter;
-pub(crate) use mailbox::Mailbox;
-pub use moves::start_mover;
-pub use offsets::{FoundOffset, OffsetLookup, OffsetQuery};
-pub use produce_window::Room;
-pub use read::{Found, PartitionRead, ReadLimits};
-pub use scrubbing::{has_record, start_scrubbing};
-pub(crate) use shared::IsrProposal;
-pub use shared::{PartitionParts, PartitionSettings};
-pub use tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};
-pub(crate) use upkeep::UpkeepReport;
-pub use upkeep::{UpkeepSettings, start_upkeep};
-pub use wait::{PartitionFetch, RecordsListener, RecordsWait};
+pub use partition::append::{Ack, PendingAck, ProduceAppend, ProduceFailure};
+pub use table::apply::AppliedReplicas;
+pub use partition::assign::ElectedReplica;
+pub(crate) use upkeep::compaction::Compaction;
+pub use upkeep::compaction::Throttle;
+pub(crate) use partition::following::FollowerStep;
+pub use upkeep::gauges::CompactionGauges;
+pub(crate) use partition::isr_changes::IsrChange;
+pub use partition::local_partition::LocalPartition;
+pub use table::log_reports::LogReporter;
+pub(crate) use partition::shared::mailbox::Mailbox;
+pub use upkeep::moves::start_mover;
+pub use partition::offsets::{FoundOffset, OffsetLookup, OffsetQuery};
+pub use partition::produce_window::Room;
+pub use partition::read::{Found, PartitionRead, ReadLimits};
+pub use upkeep::scrubbing::{has_record, start_scrubbing};
+pub(crate) use partition::shared::IsrProposal;
+pub use partition::shared::{PartitionParts, PartitionSettings};
+pub use partition::tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};
+pub use upkeep::schedule::{UpkeepSettings, start_upkeep};
+pub use partition::wait::{PartitionFetch, RecordsListener, RecordsWait};
 
 use context::read_mostly::{ReadGuard, ReadMostly, WriteGuard};
 use context::signal::Signal;
-use deadlines::Deadlines;
-use log_changes::LogChanges;
-use moves::Moves;
-use shared::PartitionsShared;
-use stalls::DiskActivity;
-use table::{Failure, Hosted, Table};
+use table::log_changes::LogChanges;
+use partition::shared::PartitionsShared;
+use table::hosted::{Failure, Hosted, Table};
 
 /// All partitions of this node.
 pub struct Partitions {
     shared: Arc<PartitionsShared>,
     table: ReadMostly<Table>,
+    log_changes: LogChanges,
     lost_logs: Mutex<BTreeMap<TopicIdPartition, LogIntegrity>>,
     compaction: Compaction,
     /// Ended with the partitions.
@@ -124,45 +94,29 @@ impl Partitions {
     /// # Panics
     /// Outside a tokio runtime.
     pub fn start(parts: PartitionParts) -> Arc<Self> {
-        let log_changes = LogChanges::new(parts.settings.local, parts.logs.directories());
-        let signals = || parts.logs.directories().iter().map(|_| Signal::default()).collect();
-        let shared = Arc::new(PartitionsShared {
-            disk_activities: parts.logs.directories().iter().map(DiskActivity::new).collect(),
-            suspects: scrubbing::Suspects::new(parts.logs.directories()),
-            flush_wanted: signals(),
-            removal_wanted: signals(),
-            parts,
-            log_changes,
-            deadlines: Deadlines::default(),
-            awaited_flushes: Mailbox::default(),
-            followed: Mailbox::default(),
-            leaderless: Mailbox::default(),
-            isr_proposals: Mailbox::default(),
-            moves: Moves::default(),
-            stalls: watch::Sender::default(),
-            abdicated: Mutex::default(),
-            tier: OnceLock::new(),
-        });
+        let log_changes = LogChanges::new(parts.logs.directories());
+        let shared = Arc::new(PartitionsShared::new(parts));
         let secret = shared.parts.environment.random.uuid();
         let compaction = Compaction::new(&shared.parts.logs, *secret.as_bytes());
         Arc::new_cyclic(|partitions| {
-            let deadlines = deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
+            let deadlines = upkeep::deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
             let mut tasks = vec![tokio::spawn(deadlines).abort_handle()];
             for (index, directory) in shared.parts.logs.directories().iter().enumerate() {
-                let watch = stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));
+                let watch = upkeep::stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));
                 tasks.push(shared.parts.environment.control.spawn(watch).abort_handle());
                 let watch = watch_directory(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
-                let watch = candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
+                let watch = table::candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
             }
-            for queue in shared.log_changes.queues() {
+            for queue in log_changes.queues() {
                 let work = Arc::clone(queue).work(Weak::clone(partitions));
                 tasks.push(tokio::spawn(work).abort_handle());
             }
             Self {
                 shared,
                 table: ReadMostly::default(),
+                log_changes,
                 lost_logs: Mutex::default(),
                 compaction,
                 tasks,
@@ -253,7 +207,7 @@ async fn watch_directory(directory: Arc<LogDirectory>, partitions: Weak<Partitio
         return;
     };
     for partition in partitions.all() {
-        if Arc::ptr_eq(&partition.partition_log.directory(), &directory) {
+        if Arc::ptr_eq(&partition.log_directory(), &directory) {
             partition.take_offline(OfflineReason::LogDirectoryFailed);
         }
     }

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use storage::disk::simulated::SimulatedDisk;
 
-use crate::moves::Assignment;
+use crate::partition::shared::assignments::Assignment;
 use storage::directories::TopicIdPartition;
 
 type Reports = BTreeMap<TopicIdPartition, Assignment>;

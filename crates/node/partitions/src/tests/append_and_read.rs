@@ -104,7 +104,7 @@ async fn a_waiting_fetch_is_told_when_its_deadline_has_come() {
     listener.moved().await;
     let waited = begin.elapsed();
     assert!((500..=502).contains(&waited.as_millis()), "{waited:?}");
-    let due = partition.with_core(|state, context| state.core.next_deadline_ms(context));
+    let due = partition.next_deadline_ms();
     assert_eq!(due, None, "nobody waits any more");
 }
 

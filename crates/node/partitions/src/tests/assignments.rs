@@ -135,7 +135,7 @@ async fn a_replica_that_lost_what_only_it_had_does_not_lead_the_others() {
     // The controller elects who reports a directory that works.
     let reported = node.partitions.shared.moves.assignments.take();
     let reported: Vec<_> = reported.into_iter().map(|(id, it)| (id, it.directory)).collect();
-    let here = node.find(3).partition_log.directory().id().unwrap();
+    let here = node.find(3).log_directory().id().unwrap();
     let expected = [DIRECTORY_LOST, DIRECTORY_LOST, DIRECTORY_LOST, here];
     assert_eq!(reported, [0, 1, 2, 3].map(id).into_iter().zip(expected).collect::<Vec<_>>());
 }

@@ -1,7 +1,7 @@
 //! A log directory whose disk neither answers nor fails, or has a backlog.
 
 use super::node::*;
-use crate::log_changes::AWAITED_COUNT_MAX;
+use crate::table::log_changes::AWAITED_COUNT_MAX;
 use metadata::image::DIRECTORY_UNASSIGNED;
 use protocol::generated::metadata::{
     MetadataRecord, PartitionChangeRecord, RemoveTopicRecord, TopicRecord,
@@ -182,8 +182,8 @@ async fn a_copy_in_a_silent_directory_holds_up_no_others_where_its_log_is() {
     node.apply(&[elected(neighbour, 2)]).await;
     let logs = node.partitions.logs();
     let other = logs.directories().iter().find(|it| it.path() != here).unwrap();
-    let log = &node.find(0).partition_log;
-    logs.begin_move(log, other, Uuid::from_u128(7), WALL_MS).await.unwrap();
+    let log = Arc::clone(node.find(0).partition_log());
+    logs.begin_move(&log, other, Uuid::from_u128(7), WALL_MS).await.unwrap();
     node.disk.stall_below(other.path());
     let moved = MetadataRecord::PartitionChange(PartitionChangeRecord {
         topic_id: TOPIC_ID,

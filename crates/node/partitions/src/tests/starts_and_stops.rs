@@ -98,7 +98,7 @@ async fn a_follower_that_has_started_over_lacks_nothing_after_a_crash() {
         let answer =
             |data| LeaderAnswer { fetch: partition.next_fetch().unwrap(), result: Ok(data) };
         partition
-            .take_leader_answer(&answer(data), &[], partition.shared.parts.environment.clock.now())
+            .take_leader_answer(&answer(data), &[], partition.parts().environment.clock.now())
             .await;
         let template = BatchTemplate { partition_leader_epoch: 1, ..BatchTemplate::new(1) };
         let others = records::batch(template, &["b"; 4], WALL_MS);
@@ -107,7 +107,7 @@ async fn a_follower_that_has_started_over_lacks_nothing_after_a_crash() {
             .take_leader_answer(
                 &answer(data),
                 &others,
-                partition.shared.parts.environment.clock.now(),
+                partition.parts().environment.clock.now(),
             )
             .await;
         partition.log().flush(Offset(5), WALL_MS).await.unwrap();
@@ -133,7 +133,7 @@ async fn a_follower_that_is_read_from_knows_how_transactions_have_ended() {
         let partition = node.find(0);
         let answer = LeaderAnswer { fetch: partition.next_fetch().unwrap(), result: Ok(data) };
         partition
-            .take_leader_answer(&answer, records, partition.shared.parts.environment.clock.now())
+            .take_leader_answer(&answer, records, partition.parts().environment.clock.now())
             .await;
     };
     let committed =
@@ -304,7 +304,7 @@ async fn a_repaired_disk_brings_strays_back_and_not_a_topic_that_was_created_ane
     let node = Node::start(&disk).await;
     let replicas = [partition(0, &[1]), partition(1, &[1])];
     node.apply(&[&[broker(1), topic()][..], &replicas].concat()).await;
-    let broken = node.find(0).partition_log.directory().path().to_owned();
+    let broken = node.find(0).log_directory().path().to_owned();
     node.partitions.close().await;
 
     disk.order_fault(Fault::new(Operation::List, broken.to_str().unwrap(), DiskErrorKind::Failed));

@@ -13,7 +13,8 @@ use storage::disk::simulated::SimulatedDisk;
 use storage::disk::{Disk, read_whole};
 use storage::log::Codecs;
 
-use crate::{LocalPartition, RecordsListener, UpkeepReport, start_upkeep};
+use crate::upkeep::UpkeepReport;
+use crate::{LocalPartition, RecordsListener, start_upkeep};
 use context::background_tasks::BackgroundTasks;
 
 /// The default of `log.cleaner.backoff.ms`.
@@ -157,7 +158,7 @@ async fn a_compacted_log_is_cleaned_when_enough_of_it_is_new() {
     assert!(partition.log().size_bytes() < before);
     let compaction = node.partitions.compaction();
     assert_eq!(compaction.last_cleanings().len(), 1);
-    let directory = partition.partition_log.directory();
+    let directory = partition.log_directory();
     assert_eq!(node.partitions.uncleanable(&directory).count, 0);
     let path = directory.path().join("cleaner-offset-checkpoint");
     let checkpoint = read_whole(node.disk.as_ref(), &path, 1 << 10).await.unwrap();
@@ -204,7 +205,7 @@ async fn a_damaged_segment_is_left_as_it_is_and_the_others_are_cleaned() {
     pass(&node, 3 * COMPACTION_BACKOFF_MS).await;
     assert_eq!(partition.log().cleaned_to(), Some(Offset(3)));
     assert_eq!(partition.log().size_bytes(), 2 * damaged_bytes);
-    let directory = partition.partition_log.directory();
+    let directory = partition.log_directory();
     let uncleanable = node.partitions.uncleanable(&directory);
     assert_eq!((uncleanable.count, uncleanable.bytes), (1, damaged_bytes));
     assert!(directory.is_online());
@@ -229,7 +230,7 @@ async fn a_record_that_an_earlier_flush_has_left_hidden_is_flushed_for_its_retry
     };
     let _first = send().await;
     // As if the flush had not been asked for, and one had ended that began before "b".
-    partition.shared.awaited_flushes.next().await;
+    node.partitions.shared.awaited_flushes.next().await;
     partition.log().flush(Offset(1), WALL_MS).await.unwrap();
     let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     send().await.wait().await.unwrap();

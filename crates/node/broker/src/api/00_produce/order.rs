@@ -1,4 +1,5 @@
-//! Keeps later batches of a producer behind its first one ([`coordination::producers::first_batches`]).
+//! Keeps later batches of a producer behind its first one
+//! ([`coordination::producers::first_batches`]).
 
 use super::backpressure::NO_ROOM;
 use crate::broker::Broker;

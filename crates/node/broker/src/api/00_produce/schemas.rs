@@ -21,7 +21,7 @@ const WAIT_MAX: Duration = Duration::from_secs(5);
 pub(super) fn is_required(plan: &Plan) -> bool {
     let partitions = plan.topics.iter().flat_map(|topic| &topic.partitions);
     let mut appends = partitions.filter_map(|it| it.append.as_ref().ok());
-    appends.any(|it| it.partition.schema_validation.load().is_enabled())
+    appends.any(|it| it.partition.schema_validation().is_enabled())
 }
 
 /// Replaces the appends that must not be made with their failures.
@@ -45,7 +45,7 @@ async fn check(
     batches: &[u8],
     deadline: Instant,
 ) -> Result<(), ProduceFailure> {
-    let rules = partition.schema_validation.load();
+    let rules = partition.schema_validation();
     if !rules.is_enabled() {
         return Ok(());
     }

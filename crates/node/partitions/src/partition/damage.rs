@@ -1,0 +1,60 @@
+//! Reports the places of a log that may be damaged, so that `upkeep::scrubbing` verifies them.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, MutexGuard};
+use protocol::ids::Offset;
+use protocol::sync::lock;
+use protocol::time::Now;
+use replica::UnfinishedReads;
+use storage::checkpoint::ScrubPosition;
+use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
+use storage::log::{LogPlace, LogSlice};
+use tokio::sync::Notify;
+
+use super::LocalPartition;
+
+/// Batches that were verified and appended within this time are not suspect.
+const FRESH_MS: i64 = 1_000;
+
+impl LocalPartition {
+    /// Requests that the records at `place` are verified, and repaired if they are damaged. Returns
+    /// at once, and may be called for every failed read.
+    pub fn suspect_damage(&self, place: LogPlace) {
+        self.shared.suspects.add(&self.partition_log, place);
+    }
+
+    /// Whether the partition has another replica to repair records from.
+    pub fn is_repairable(&self) -> bool {
+        self.has_others.load(Ordering::Relaxed)
+    }
+
+    /// The end of the first local gap whose records another replica may still have.
+    pub fn repairable_gap(&self) -> Option<Offset> {
+        self.log().first_gap().filter(|_| self.is_repairable())
+    }
+
+    /// Notes a read that has returned records, which are suspect if a reader is stuck at them.
+    pub(crate) fn note_read(&self, offset: Offset, slice: &LogSlice, is_consumer: bool) {
+        let Now { monotonic_ms: now_ms, wall_ms } = self.shared.parts.environment.clock.now();
+        let is_fresh = || slice.is_recent && wall_ms < self.log().appended_ms() + FRESH_MS;
+        if is_consumer && slice.size > 0 && !is_fresh() {
+            let queue = self.shared.suspects.of(&self.log_directory());
+            let segment = position_of(self, slice.segment_base_offset);
+            let bytes = slice.position..slice.position + slice.size as u64;
+            if queue.unfinished().on_read(segment, bytes, now_ms) {
+                queue.changed.notify_one();
+            }
+        }
+        let is_stuck = self.lock().stuck_reads.on_read(offset, now_ms);
+        if is_stuck {
+            self.suspect_damage(LogPlace::Offset(offset));
+        }
+    }
+}
+
+pub(crate) fn position_of(partition: &LocalPartition, offset: Offset) -> ScrubPosition {
+    let TopicIdPartition { topic_id, partition } = partition.id();
+    ScrubPosition { topic_id, partition, offset }
+}

@@ -1,0 +1,131 @@
+//! Counts the operations that are in progress in each log directory, and records whether the
+//! directory's disk hangs. The watch in `upkeep::stalls` evaluates the counts.
+
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
+use net::sharded::Sharded;
+use protocol::sync::lock;
+use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
+use storage::directories::{Apart, LogDirectory, PartitionLog};
+use storage::directory_health;
+use tokio::sync::watch;
+use tokio::time::{sleep, timeout};
+use tracing::{info, warn};
+use context::findings::Finding;
+use context::signal::Signal;
+
+use super::PartitionsShared;
+
+/// The operations in progress in a log directory, and whether its disk hangs.
+#[derive(Debug)]
+pub(crate) struct DiskActivity {
+    pub(crate) directory: Arc<LogDirectory>,
+    /// The operations in progress by generation. A generation ends when the previous one is empty.
+    counts: Sharded<[AtomicUsize; 2]>,
+    generation: AtomicUsize,
+    begun: Signal,
+    stall: Mutex<DiskStall>,
+}
+
+/// An operation in progress; it ends when this is dropped.
+#[derive(Debug)]
+pub(crate) struct DiskOperation<'a>(&'a AtomicUsize);
+
+impl DiskActivity {
+    pub(crate) fn new(directory: &Arc<LogDirectory>) -> Self {
+        Self {
+            directory: Arc::clone(directory),
+            counts: Default::default(),
+            generation: AtomicUsize::new(0),
+            begun: Signal::default(),
+            stall: Mutex::default(),
+        }
+    }
+
+    pub(crate) fn begin_operation(&self) -> DiskOperation<'_> {
+        let count = &self.counts.own()[self.generation.load(Ordering::Relaxed)];
+        count.fetch_add(1, Ordering::SeqCst);
+        self.begun.raise();
+        DiskOperation(count)
+    }
+
+    pub(crate) fn is_stalled(&self) -> bool {
+        self.directory.is_stalled()
+    }
+
+    pub(crate) fn stall(&self) -> DiskStall {
+        *lock(&self.stall)
+    }
+
+    fn set_stall(&self, stall: DiskStall) {
+        *lock(&self.stall) = stall;
+        self.directory.set_stalled(stall != DiskStall::None);
+        self.directory.health().set_hung(stall == DiskStall::Long);
+    }
+
+    /// Waits until an operation is in progress, or one has begun since the last call.
+    async fn wait_for_operation(&self) {
+        if !self.has_operations(0) && !self.has_operations(1) {
+            self.begun.wait().await;
+        }
+    }
+
+    fn has_operations(&self, generation: usize) -> bool {
+        self.counts.iter().any(|counts| counts[generation].load(Ordering::SeqCst) > 0)
+    }
+
+    /// Returns whether an operation of the previous generation is in progress; otherwise starts the
+    /// next generation.
+    fn check_blocked(&self) -> bool {
+        let previous = 1 - self.generation.load(Ordering::Relaxed);
+        let is_blocked = self.has_operations(previous);
+        if !is_blocked {
+            self.generation.store(previous, Ordering::Relaxed);
+        }
+        is_blocked
+    }
+
+    fn finding(&self, shared: &PartitionsShared) -> Finding {
+        let (broker, path) = (shared.parts.settings.local, self.directory.path().display());
+        Finding {
+            check: "log-dir-stalled",
+            is_critical: true,
+            message: format!(
+                "The disk of log directory {path} on broker {broker} is not responding. Partitions \
+                 that cannot fail over from it are unavailable."
+            ),
+            next_step:
+                "Check the device and the kernel log. The broker recovers without a restart \
+                        when the disk responds again."
+                    .to_owned(),
+            partitions: Vec::new(),
+        }
+    }
+}
+
+impl Drop for DiskOperation<'_> {
+    fn drop(&mut self) {
+        self.0.fetch_sub(1, Ordering::Relaxed);
+    }
+}
+
+impl PartitionsShared {
+    /// The activity of the log directory that a log is in now.
+    pub(crate) fn disk_activity(&self, log: &PartitionLog) -> &DiskActivity {
+        if let [only] = &self.disk_activities[..] {
+            return only;
+        }
+        let index = log.directory_index(self.parts.logs.directories());
+        &self.disk_activities[index.expect("a log is in one of the log directories")]
+    }
+
+    pub(crate) fn directory_activity(&self, directory: &Arc<LogDirectory>) -> &DiskActivity {
+        let found = self.disk_activities.iter().find(|it| Arc::ptr_eq(&it.directory, directory));
+        found.expect("each log directory has an activity")
+    }
+
+    fn rejects_requests(&self, activity: &DiskActivity) -> bool {
+        activity.is_stalled() && activity.stall().rejects_requests(self.disk_activities.len())
+    }
+}

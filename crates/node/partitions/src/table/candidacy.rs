@@ -1,0 +1,63 @@
+//! Passes events that concern many replicas to the candidacy of each: a full disk, and the
+//! controller's response to directory reports.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
+use metadata::image::{DIRECTORY_LOST, MetadataImage, PartitionRegistration};
+use protocol::Uuid;
+use protocol::ids::Offset;
+use protocol::topic::TopicPartition;
+use replica::{
+    Candidacy, CandidacyContext, CandidacyEffect, CreationObstacle, OfflineReason,
+    RegisteredDirectory, ReplicaRegistration,
+};
+use storage::directories::{LogDirectory, TopicIdPartition};
+use tracing::warn;
+
+use crate::partition::shared::assignments::Assignment;
+use crate::Partitions;
+
+/// Reviews the partitions of a directory whenever its disk becomes full or has space again.
+pub(super) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<Partitions>) {
+    let mut fullness = directory.fullness();
+    while fullness.changed().await.is_ok() {
+        let Some(partitions) = partitions.upgrade() else {
+            return;
+        };
+        for partition in partitions.all() {
+            if Arc::ptr_eq(&partition.log_directory(), &directory) && directory.is_online() {
+                partition.on_space_changed();
+            }
+        }
+    }
+}
+
+impl Partitions {
+    /// Handles the controller's response to directory reports. `has_directories` is false if the
+    /// cluster is too old for them.
+    pub(super) fn on_reports_acknowledged(
+        &self,
+        reports: &BTreeMap<TopicIdPartition, Assignment>,
+        has_directories: bool,
+    ) {
+        for (id, report) in reports {
+            if let Some(partition) = self.online(*id) {
+                partition.on_report_acknowledged(report.directory, has_directories);
+            }
+        }
+    }
+
+    /// Lets another replica lead a partition whose log cannot be created.
+    pub(super) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: CreationObstacle) {
+        let latest = &self.shared.latest;
+        let (None, Some(partition)) = (self.online(id), latest.registration(id)) else {
+            return;
+        };
+        let registration = self.shared.replica_registration(&latest.image(), &partition, &[]);
+        let has_offline = self.logs().directories().iter().any(|directory| !directory.is_online());
+        if registration.should_report_uncreated_log(obstacle, has_offline) {
+            self.shared.moves.tell(id, DIRECTORY_LOST);
+        }
+    }
+}

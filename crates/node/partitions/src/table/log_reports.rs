@@ -1,0 +1,74 @@
+//! Reports the logs of partitions without a leader to the controller, which elects the most
+//! complete replica when none is known to have all committed records.
+//!
+//! Invariants:
+//! - A log is reported only after its replica has stopped leading and fetching.
+//! - Reports are repeated until the partition has a leader, because a new controller has none.
+//!   Nothing is sent while every partition has a leader.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use metadata::image::NO_LEADER;
+use protocol::generated::AssignReplicasToDirsRequest;
+use protocol::generated::assign_replicas_to_dirs_request::LogReport;
+use tokio::select;
+use tokio::task::JoinSet;
+use tokio::time::sleep;
+
+use crate::{LocalPartition, Partitions};
+use crate::replica_metadata::log_report;
+use context::metadata_cache::Published;
+use controller::ControllerChannel;
+
+const INTERVAL: Duration = Duration::from_secs(1);
+const REPORTS_PER_REQUEST_MAX: usize = 2000;
+
+/// The reporting task, which ends when this is dropped.
+#[derive(Debug)]
+pub struct LogReporter {
+    _task: JoinSet<()>,
+}
+
+impl LogReporter {
+    pub fn start(partitions: &Arc<Partitions>, controller: ControllerChannel) -> Self {
+        let mut task = JoinSet::new();
+        task.spawn(run(Arc::clone(partitions), controller));
+        Self { _task: task }
+    }
+}
+
+async fn run(partitions: Arc<Partitions>, controller: ControllerChannel) {
+    let shared = &partitions.shared;
+    let (local, metadata) = (shared.parts.settings.local.0, &shared.parts.metadata);
+    let is_active = |published: &Published| published.image.cluster().is_active(local);
+    let mut leaderless = BTreeSet::new();
+    loop {
+        let was_active = is_active(&metadata.current());
+        leaderless.extend(shared.leaderless.take());
+        let mut reports = Vec::new();
+        leaderless.retain(|id| {
+            let report = partitions.online(*id).and_then(|partition| partition.log_report());
+            report.map(|report| reports.push(report)).is_some()
+        });
+        for chunk in reports.chunks(REPORTS_PER_REQUEST_MAX) {
+            let request = AssignReplicasToDirsRequest {
+                broker_id: local,
+                broker_epoch: shared.local_broker_epoch().0,
+                log_reports: chunk.to_vec(),
+                ..AssignReplicasToDirsRequest::default()
+            };
+            if controller.ask_by_version(|_| request).await.is_err() {
+                break;
+            }
+        }
+        select! {
+            biased;
+            () = shared.leaderless.filled() => {}
+            // The controller elects only unfenced brokers.
+            _ = metadata.until(is_active), if !was_active && !leaderless.is_empty() => {}
+            () = sleep(INTERVAL), if !leaderless.is_empty() => {}
+        }
+    }
+}

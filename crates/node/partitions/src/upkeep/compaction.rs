@@ -1,0 +1,308 @@
+//! Compaction at work: tasks that clean the dirtiest logs one after the other, no faster than they
+//! may, and what is known of their work.
+//!
+//! Not the job of this module: which log is dirty, and how it is cleaned; `storage::cleaner` knows.
+//!
+//! Invariant: all workers together go no faster than `log.cleaner.io.max.bytes.per.second`.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use config::CompactionSettings;
+use protocol::sync::lock;
+use storage::cleaner::{
+    CleanerSettings, CleanerStatus, CleaningStatistics, LogCleaner, MapLimits, Pace,
+    SEGMENT_BYTES_MAX, Uncleanable,
+};
+use storage::directories::{LogDirectories, LogDirectory, PartitionLog};
+use tokio::sync::watch;
+use tokio::task::{JoinSet, yield_now};
+use tracing::info;
+
+use crate::Partitions;
+use super::UpkeepReport;
+
+const NEVER_PANICS: &str = "no worker panics, and nobody aborts it";
+
+/// Compaction of the logs of a node.
+pub struct Compaction {
+    cleaner: LogCleaner,
+    throttle: Mutex<Throttle>,
+    /// The last cleaning of each worker.
+    last: Mutex<BTreeMap<u32, LastCleaning>>,
+}
+
+/// The last cleaning of a worker.
+#[derive(Debug, Clone, Copy, PartialEq)]
+pub(crate) struct LastCleaning {
+    pub elapsed_ms: u64,
+    pub statistics: CleaningStatistics,
+}
+
+/// Spreads work over time.
+#[derive(Debug, Default)]
+pub struct Throttle {
+    /// When the work that was done so far would be done at the rate allowed, in milliseconds.
+    done_ms: f64,
+}
+
+/// The task that sees to it that there are as many workers as there should be.
+pub(super) struct Compactors {
+    worker: Worker,
+    running: BTreeSet<u32>,
+    tasks: JoinSet<u32>,
+}
+
+/// Cleans one log after the other; ends when there are more workers than configured.
+#[derive(Clone)]
+struct Worker {
+    number: u32,
+    partitions: Arc<Partitions>,
+    report: UpkeepReport,
+    end: watch::Receiver<bool>,
+}
+
+impl Compaction {
+    pub(super) fn new(logs: &Arc<LogDirectories>, secret: [u8; 16]) -> Self {
+        Self {
+            cleaner: LogCleaner::new(Arc::clone(logs), secret),
+            throttle: Mutex::default(),
+            last: Mutex::default(),
+        }
+    }
+
+    /// The result of the last search for a log to clean.
+    pub fn status(&self) -> CleanerStatus {
+        self.cleaner.status()
+    }
+
+    /// The last cleanings of all workers.
+    pub(crate) fn last_cleanings(&self) -> Vec<LastCleaning> {
+        let last = lock(&self.last);
+        last.values().copied().collect()
+    }
+}
+
+impl Partitions {
+    /// Compaction of the logs.
+    pub const fn compaction(&self) -> &Compaction {
+        &self.compaction
+    }
+
+    /// The logs of a directory on which compaction has failed because of damage.
+    pub(crate) fn uncleanable(&self, directory: &LogDirectory) -> Uncleanable {
+        self.compaction.cleaner.uncleanable(directory.path())
+    }
+}
+
+impl Compactors {
+    pub(super) fn new(
+        partitions: &Arc<Partitions>,
+        report: &UpkeepReport,
+        end: &watch::Receiver<bool>,
+    ) -> Self {
+        let worker = Worker {
+            number: 0,
+            partitions: Arc::clone(partitions),
+            report: Arc::clone(report),
+            end: end.clone(),
+        };
+        Self { worker, running: BTreeSet::new(), tasks: JoinSet::new() }
+    }
+
+    /// Looks after the workers until the end, and ends when they have.
+    pub(super) async fn run(mut self) {
+        loop {
+            while let Some(ended) = self.tasks.try_join_next() {
+                self.running.remove(&ended.expect(NEVER_PANICS));
+            }
+            let settings = self.worker.settings();
+            for number in 0..self.worker.wanted_count() {
+                if self.running.insert(number) {
+                    let mut worker = self.worker.clone();
+                    worker.number = number;
+                    self.tasks.spawn(worker.run());
+                }
+            }
+            // Whether there should be more is looked at as often as whether there is work.
+            if !self.worker.rest(settings.backoff_ms.max(1_000)).await {
+                break;
+            }
+        }
+        while let Some(ended) = self.tasks.join_next().await {
+            ended.expect(NEVER_PANICS);
+        }
+    }
+}
+
+impl Worker {
+    /// Cleans as long as there is something to clean, rests, and looks again. Returns its number.
+    async fn run(mut self) -> u32 {
+        while !*self.end.borrow() {
+            let settings = self.settings();
+            if self.number >= self.wanted_count() {
+                break;
+            }
+            let has_cleaned = self.clean_dirtiest(&settings).await;
+            self.apply_retention().await;
+            if has_cleaned {
+                yield_now().await;
+            } else if !self.rest(settings.backoff_ms.max(1)).await {
+                break;
+            }
+        }
+        lock(&self.partitions.compaction.last).remove(&self.number);
+        self.number
+    }
+
+    /// Lets compacted logs that delete as well do so here, as in Kafka: elsewhere they may always
+    /// be met while they are cleaned.
+    async fn apply_retention(&self) {
+        let partitions = &self.partitions;
+        let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
+        let time = partitions.shared.retention_time();
+        let logs = partitions.logs();
+        for directory in logs.directories().iter().filter(|it| !it.health().is_hung()) {
+            let retained =
+                logs.apply_retention_to_compacted(directory, &high_watermarks, time).await;
+            partitions.after_retention(&retained, &self.report);
+        }
+    }
+
+    /// Returns whether to go on.
+    async fn rest(&mut self, ms: u64) -> bool {
+        let timers = &self.partitions.shared.parts.environment.timers;
+        let rest = timers.sleep(Duration::from_millis(ms));
+        tokio::select! {
+            biased;
+            _ = self.end.wait_for(|end| *end) => false,
+            () = rest => true,
+        }
+    }
+
+    /// A hanging disk may have blocked all workers, so one is added for each such disk.
+    fn wanted_count(&self) -> u32 {
+        let directories = self.partitions.logs().directories().iter();
+        match self.settings().worker_count {
+            0 => 0,
+            count => count + directories.filter(|it| it.health().is_hung()).count() as u32,
+        }
+    }
+
+    fn settings(&self) -> CompactionSettings {
+        let parts = &self.partitions.shared.parts;
+        parts.topic_configs.compaction()
+    }
+
+    /// Returns whether a log was cleaned.
+    async fn clean_dirtiest(&self, settings: &CompactionSettings) -> bool {
+        let partitions = &self.partitions;
+        let clock = &partitions.shared.parts.environment.clock;
+        let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
+        let begun = clock.now();
+        let cleaner = &partitions.compaction.cleaner;
+        let settings = of_one_worker(settings);
+        let round = cleaner.clean_dirtiest(settings, &high_watermarks, self, begun.wall_ms).await;
+        for (topic_partition, error) in &round.failures {
+            (self.report)(topic_partition, error);
+            if let Some(place) = error.damaged_place() {
+                let all = partitions.all();
+                let damaged = all.iter().find(|it| it.topic_partition() == topic_partition);
+                if let Some(damaged) = damaged {
+                    damaged.suspect_damage(place);
+                }
+            }
+        }
+        let Some(cleaned) = round.cleaned else {
+            return false;
+        };
+        let elapsed_ms = clock.now().monotonic_ms.saturating_sub(begun.monotonic_ms);
+        let statistics = cleaned.statistics;
+        info!(
+            elapsed_ms,
+            bytes_read = statistics.bytes_read,
+            bytes_written = statistics.bytes_written,
+            "cleaned {} from offset {} to {}",
+            cleaned.topic_partition,
+            cleaned.dirty.start,
+            cleaned.dirty.end,
+        );
+        let last = LastCleaning { elapsed_ms, statistics };
+        lock(&partitions.compaction.last).insert(self.number, last);
+        partitions.shared.request_removals();
+        true
+    }
+}
+
+/// The memory is for all workers, and what is read and what is written take half of it each.
+fn of_one_worker(settings: &CompactionSettings) -> CleanerSettings {
+    let workers = settings.worker_count.max(1);
+    CleanerSettings {
+        map: MapLimits {
+            bytes_max: settings.map_bytes / u64::from(workers),
+            load_factor: settings.map_load_factor,
+        },
+        io_buffer_bytes: (settings.io_buffer_bytes / workers / 2) as usize,
+        segment_bytes_max: SEGMENT_BYTES_MAX,
+    }
+}
+
+impl Pace for Worker {
+    fn pass(&self, bytes: u64) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        Box::pin(async move {
+            let environment = &self.partitions.shared.parts.environment;
+            let now_ms = environment.clock.now().monotonic_ms;
+            let bytes_per_second_max = self.settings().bytes_per_second_max;
+            let wait_ms = {
+                let mut throttle = lock(&self.partitions.compaction.throttle);
+                throttle.note(bytes, bytes_per_second_max, now_ms)
+            };
+            if wait_ms == 0 {
+                yield_now().await;
+                return !*self.end.borrow();
+            }
+            let mut end = self.end.clone();
+            let wait = environment.timers.sleep(Duration::from_millis(wait_ms));
+            tokio::select! {
+                biased;
+                _ = end.wait_for(|end| *end) => false,
+                () = wait => true,
+            }
+        })
+    }
+}
+
+impl Throttle {
+    /// Notes work; returns how long to wait before the next, in milliseconds.
+    pub fn note(&mut self, bytes: u64, bytes_per_second_max: f64, now_ms: u64) -> u64 {
+        let now_ms = now_ms as f64;
+        let takes_ms = bytes as f64 * 1000.0 / bytes_per_second_max;
+        // A rate that is no rate: as slow as can be.
+        let takes_ms = if takes_ms.is_finite() && takes_ms >= 0.0 { takes_ms } else { 60_000.0 };
+        self.done_ms = self.done_ms.max(now_ms) + takes_ms;
+        (self.done_ms - now_ms) as u64
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn work_is_spread_to_the_rate_allowed() {
+        let mut throttle = Throttle::default();
+        assert_eq!(throttle.note(500, 1000.0, 10_000), 500);
+        assert_eq!(throttle.note(250, 1000.0, 10_000), 750);
+        assert_eq!(throttle.note(250, 1000.0, 11_000), 250);
+        assert_eq!(throttle.note(1 << 40, f64::MAX, 12_000), 0);
+    }
+
+    #[test]
+    fn a_rate_of_nothing_rests_long_and_not_for_ever() {
+        let mut throttle = Throttle::default();
+        assert_eq!(throttle.note(500, 0.0, 10_000), 60_000);
+        assert_eq!(throttle.note(500, -1.0, 70_000), 60_000);
+    }
+}

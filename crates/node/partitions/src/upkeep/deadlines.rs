@@ -1,0 +1,43 @@
+//! The task that sleeps until the earliest deadline of all partitions.
+
+use std::collections::BTreeSet;
+use std::sync::{Arc, Mutex, Weak};
+use protocol::sync::lock;
+use storage::directories::TopicIdPartition;
+use tokio::sync::Notify;
+
+use crate::Partitions;
+use crate::partition::shared::PartitionsShared;
+
+/// Has the partitions do what is due, for as long as there are partitions.
+pub(super) async fn drive(shared: Arc<PartitionsShared>, partitions: Weak<Partitions>) {
+    let environment = &shared.parts.environment;
+    loop {
+        let now_ms = environment.clock.now().monotonic_ms;
+        let (due, next_ms) = shared.deadlines.take_due(now_ms);
+        let has_due = !due.is_empty();
+        for id in due {
+            let Some(partitions) = partitions.upgrade() else {
+                return;
+            };
+            if let Some(partition) = partitions.online(id) {
+                partition.on_deadline();
+            }
+        }
+        if has_due {
+            // The round has taken time, and may have scheduled more.
+            continue;
+        }
+        let next = next_ms.and_then(|next_ms| environment.clock.instant_at(next_ms));
+        let Some(next) = next else {
+            shared.deadlines.sooner.notified().await;
+            continue;
+        };
+        let sleep = environment.timers.sleep_until(next);
+        tokio::select! {
+            biased;
+            () = shared.deadlines.sooner.notified() => {}
+            () = sleep => {}
+        }
+    }
+}

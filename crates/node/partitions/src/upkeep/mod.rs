@@ -1,0 +1,18 @@
+//! Background work on the replicas of this broker: flushes, retention, compaction, scrubbing, moves
+//! between log directories, deadlines, and the watch for hanging disks.
+
+pub(crate) mod compaction;
+pub(crate) mod deadlines;
+pub(crate) mod gauges;
+pub(crate) mod moves;
+pub(crate) mod schedule;
+pub(crate) mod scrubbing;
+pub(crate) mod stalls;
+
+use std::error::Error;
+use std::sync::Arc;
+
+use protocol::topic::TopicPartition;
+
+/// Receives errors of the upkeep with their logs.
+pub(crate) type UpkeepReport = Arc<dyn Fn(&TopicPartition, &(dyn Error + 'static)) + Send + Sync>;

@@ -1,0 +1,291 @@
+//! Work that no request asks for: flushes, retention, compaction, removal of files, checkpoints,
+//! forgetting of producers.
+//!
+//! Each kind has a task for each log directory, so that neither a long retention nor another disk
+//! delays a flush. Flushes are checked only after an append; the rest is done at intervals.
+//!
+//! Not the job of this module: what is due; logs and log directories know. What fails of a disk is
+//! reported by the directory's health.
+//!
+//! Invariant: work that was begun is driven to its end; only the sleep before it is given up when
+//! the upkeep ends.
+
+use super::UpkeepReport;
+use std::error::Error;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ids::Offset;
+use protocol::topic::TopicPartition;
+use storage::directories::{self, CloseReport, LogDirectory, PartitionLog};
+use storage::log::LogError;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tracing::info;
+
+use crate::Partitions;
+use super::compaction::Compactors;
+use context::background_tasks::BackgroundTasks;
+use context::signal::Signal;
+
+/// The intervals of the upkeep in milliseconds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UpkeepSettings {
+    /// The time in which appends gather before the logs are checked for flushes that are due. Not a
+    /// key of Kafka's: there a roll schedules its flush, and `log.flush.scheduler.interval.ms` the
+    /// others.
+    pub flush_check_interval_ms: u64,
+    /// `log.initial.task.delay.ms`: when retention and the checkpoints of recovery points and log
+    /// start offsets come first; from then on they are done at their intervals.
+    pub initial_delay_ms: u64,
+    /// `log.retention.check.interval.ms`.
+    pub retention_check_interval_ms: u64,
+    /// `log.flush.offset.checkpoint.interval.ms`.
+    pub recovery_point_checkpoint_interval_ms: u64,
+    /// `log.flush.start.offset.checkpoint.interval.ms`.
+    pub log_start_checkpoint_interval_ms: u64,
+    /// `replica.high.watermark.checkpoint.interval.ms`.
+    pub high_watermark_checkpoint_interval_ms: u64,
+    /// `producer.id.expiration.check.interval.ms`.
+    pub producer_check_interval_ms: u64,
+}
+
+impl UpkeepSettings {
+    /// The pauses of a periodic task: first the initial delay, then the interval.
+    fn waits_ms(&self, interval_ms: u64) -> impl FnMut() -> u64 + use<> {
+        let mut next_ms = self.initial_delay_ms;
+        move || std::mem::replace(&mut next_ms, interval_ms)
+    }
+}
+
+#[derive(Clone)]
+struct Worker {
+    partitions: Arc<Partitions>,
+    settings: UpkeepSettings,
+    report: UpkeepReport,
+    end: watch::Receiver<bool>,
+}
+
+/// Starts the tasks of the upkeep.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub fn start_upkeep(
+    partitions: &Arc<Partitions>,
+    settings: UpkeepSettings,
+    report: UpkeepReport,
+) -> BackgroundTasks {
+    let (end, ended) = watch::channel(false);
+    let worker = || Worker {
+        partitions: Arc::clone(partitions),
+        settings,
+        report: Arc::clone(&report),
+        end: ended.clone(),
+    };
+    // Recovered logs may have unflushed records.
+    let logs = partitions.logs();
+    logs.partitions().iter().for_each(|log| logs.schedule_flush_check(log));
+    let mut tasks = JoinSet::new();
+    for (index, directory) in logs.directories().iter().enumerate() {
+        let directory = || Arc::clone(directory);
+        tasks.spawn(worker().flush(index, directory()));
+        tasks.spawn(worker().retain(directory()));
+        tasks.spawn(worker().remove(index, directory()));
+        tasks.spawn(worker().checkpoint_recovery_points(directory()));
+        tasks.spawn(worker().checkpoint_log_starts(directory()));
+        tasks.spawn(worker().checkpoint_high_watermarks(directory()));
+    }
+    tasks.spawn(worker().flush_for_acknowledgements());
+    tasks.spawn(worker().expire_producers());
+    tasks.spawn(Compactors::new(partitions, &report, &ended).run());
+    BackgroundTasks { end, tasks }
+}
+
+impl Partitions {
+    /// Closes the logs and leaves the log directories as the next start wants them: once, after the
+    /// upkeep has ended and there are no more appends.
+    pub async fn close(&self) -> Vec<CloseReport> {
+        let epoch = self.shared.local_broker_epoch();
+        let epoch = (epoch.0 >= 0).then_some(epoch.0);
+        let now_ms = self.shared.wall_ms();
+        let high_watermarks = |log: &PartitionLog| self.high_watermark_of(log);
+        self.logs().close(epoch, &high_watermarks, now_ms).await
+    }
+
+    /// Reports which records are gone, and what has failed. Where segments were removed, their
+    /// files are to follow, and log starts have moved.
+    pub(super) fn after_retention(&self, retained: &directories::Upkeep, report: &UpkeepReport) {
+        for (topic_partition, error) in &retained.failures {
+            report(topic_partition, error);
+        }
+        for (topic_partition, log_start_offset) in &retained.shortened {
+            let partition = topic_partition.to_string();
+            let log_start_offset = log_start_offset.0;
+            info!(partition, log_start_offset, "deleted segments due to retention");
+        }
+        if retained.count > 0 {
+            self.shared.request_removals();
+            self.shared.request_flush_checks();
+            for partition in self.all() {
+                partition.on_moved();
+            }
+        }
+    }
+
+    pub(super) fn high_watermark_of(&self, log: &PartitionLog) -> Option<Offset> {
+        let partition = self.online(log.topic_id_partition()?)?;
+        Some(partition.high_watermark())
+    }
+}
+
+impl Worker {
+    async fn flush(mut self, index: usize, directory: Arc<LogDirectory>) {
+        let mut due_ms = None;
+        loop {
+            let partitions = Arc::clone(&self.partitions);
+            let wanted = &partitions.shared.flush_wanted[index];
+            if !self.wait_for(wanted, due_ms).await {
+                return;
+            }
+            // Not for every append.
+            if !self.sleep(self.settings.flush_check_interval_ms).await {
+                return;
+            }
+            let now_ms = partitions.shared.wall_ms();
+            let flushed = partitions.logs().flush_scheduled(&directory, now_ms).await;
+            due_ms = flushed.next_due_ms;
+            self.report_all(&flushed.failures);
+        }
+    }
+
+    async fn flush_for_acknowledgements(mut self) {
+        let mut flushes = JoinSet::new();
+        loop {
+            let asked = tokio::select! {
+                biased;
+                () = is_ended(&mut self.end) => break,
+                Some(ended) = flushes.join_next() => {
+                    ended.expect("no flush panics, and nobody aborts it");
+                    continue;
+                }
+                asked = self.partitions.shared.awaited_flushes.next() => asked,
+            };
+            for flush in asked {
+                let (partitions, report) = (Arc::clone(&self.partitions), Arc::clone(&self.report));
+                flushes.spawn(async move {
+                    if let Some(partition) = partitions.online(flush.partition) {
+                        let name = partition.topic_partition();
+                        flush.carry_out(&partition, |error| report(name, error)).await;
+                    }
+                });
+            }
+        }
+        while let Some(ended) = flushes.join_next().await {
+            ended.expect("no flush panics, and nobody aborts it");
+        }
+    }
+
+    async fn retain(mut self, directory: Arc<LogDirectory>) {
+        let mut waits_ms = self.settings.waits_ms(self.settings.retention_check_interval_ms);
+        while self.sleep(waits_ms()).await {
+            let partitions = &self.partitions;
+            let time = partitions.shared.retention_time();
+            let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
+            let logs = partitions.logs();
+            let retained = logs.apply_retention(&directory, &high_watermarks, time).await;
+            partitions.after_retention(&retained, &self.report);
+        }
+    }
+
+    async fn remove(mut self, index: usize, directory: Arc<LogDirectory>) {
+        let mut due_ms = None;
+        loop {
+            let partitions = Arc::clone(&self.partitions);
+            let wanted = &partitions.shared.removal_wanted[index];
+            if !self.wait_for(wanted, due_ms).await {
+                return;
+            }
+            let now_ms = partitions.shared.wall_ms();
+            due_ms = partitions.logs().remove_due(&directory, now_ms).await.next_due_ms;
+        }
+    }
+
+    async fn checkpoint_recovery_points(mut self, directory: Arc<LogDirectory>) {
+        let interval_ms = self.settings.recovery_point_checkpoint_interval_ms;
+        let mut waits_ms = self.settings.waits_ms(interval_ms);
+        while self.sleep(waits_ms()).await {
+            self.partitions.logs().checkpoint_recovery_points_in(&directory).await;
+        }
+    }
+
+    async fn checkpoint_log_starts(mut self, directory: Arc<LogDirectory>) {
+        let interval_ms = self.settings.log_start_checkpoint_interval_ms;
+        let mut waits_ms = self.settings.waits_ms(interval_ms);
+        while self.sleep(waits_ms()).await {
+            self.partitions.logs().checkpoint_log_start_offsets_in(&directory).await;
+        }
+    }
+
+    async fn checkpoint_high_watermarks(mut self, directory: Arc<LogDirectory>) {
+        let interval_ms = self.settings.high_watermark_checkpoint_interval_ms;
+        while self.sleep(interval_ms).await {
+            let partitions = &self.partitions;
+            let high_watermarks = |log: &PartitionLog| partitions.high_watermark_of(log);
+            let logs = partitions.logs();
+            logs.checkpoint_changed_high_watermarks(&directory, &high_watermarks).await;
+        }
+    }
+
+    async fn expire_producers(mut self) {
+        while self.sleep(self.settings.producer_check_interval_ms).await {
+            let now_ms = self.partitions.shared.retention_time().ages_at_ms;
+            let parts = &self.partitions.shared.parts;
+            let expiration_ms = parts.topic_configs.producer_expiration_ms();
+            self.partitions.logs().expire_producers(now_ms, expiration_ms);
+        }
+    }
+
+    fn report_all(&self, failures: &[(TopicPartition, LogError)]) {
+        for (topic_partition, error) in failures {
+            (self.report)(topic_partition, error);
+        }
+    }
+
+    /// Waits until work is wanted, or due on the wall clock; returns whether to go on.
+    async fn wait_for(&mut self, wanted: &Signal, due_ms: Option<i64>) -> bool {
+        let Some(due_ms) = due_ms else {
+            tokio::select! {
+                biased;
+                () = is_ended(&mut self.end) => return false,
+                () = wanted.wait() => return true,
+            }
+        };
+        let now_ms = self.partitions.shared.wall_ms();
+        let wait_ms = u64::try_from(due_ms.saturating_sub(now_ms)).unwrap_or(0);
+        let timers = &self.partitions.shared.parts.environment.timers;
+        let sleep = timers.sleep(Duration::from_millis(wait_ms));
+        tokio::select! {
+            biased;
+            () = is_ended(&mut self.end) => false,
+            () = wanted.wait() => true,
+            () = sleep => true,
+        }
+    }
+
+    /// Returns whether to go on.
+    async fn sleep(&mut self, ms: u64) -> bool {
+        let timers = &self.partitions.shared.parts.environment.timers;
+        let sleep = timers.sleep(Duration::from_millis(ms));
+        tokio::select! {
+            biased;
+            () = is_ended(&mut self.end) => false,
+            () = sleep => true,
+        }
+    }
+}
+
+/// Completes when the upkeep is to end.
+async fn is_ended(end: &mut watch::Receiver<bool>) {
+    // There is no more work when the sender is gone.
+    let _ = end.wait_for(|end| *end).await;
+}

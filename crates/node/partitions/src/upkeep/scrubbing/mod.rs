@@ -1,0 +1,176 @@
+//! Scrubbing and repair: finds damaged segments, and repairs them from the other replicas.
+//!
+//! Each log directory has two tasks, so that a slow disk delays no other one. `schedule` verifies
+//! all segments from time to time. `damaged` verifies the places that readers have trouble with,
+//! and repairs what either task finds. Meanwhile `reports` informs the controller.
+//!
+//! Invariant: between two passes, and without damage, nothing is read and no timer runs for a
+//! partition.
+
+mod damaged;
+mod repair;
+mod reports;
+mod schedule;
+mod sources;
+
+use crate::partition::damage::position_of;
+use std::path::PathBuf;
+use std::pin::Pin;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use config::ScrubSettings;
+use protocol::ids::Offset;
+use protocol::sync::lock;
+use storage::checkpoint::{self, ScrubCheckpoint, ScrubPosition};
+use storage::cleaner::Pace;
+use storage::directories::{LogDirectory, TopicIdPartition};
+use tokio::sync::{Notify, watch};
+use tokio::task::{JoinSet, yield_now};
+use tracing::warn;
+
+use super::compaction::Throttle;
+use crate::{LocalPartition, Partitions};
+use context::background_tasks::BackgroundTasks;
+use context::broker_peers::BrokerPeers;
+use context::environment::Environment;
+use controller::ControllerChannel;
+
+pub use sources::has_record;
+
+/// The least rate of a repair, which consumers may be waiting for.
+const REPAIR_BYTES_PER_SECOND_MIN: u64 = 128 << 20;
+
+/// The state that the two tasks of a log directory share.
+struct Scrubber {
+    partitions: Arc<Partitions>,
+    directory: Arc<LogDirectory>,
+    peers: Arc<BrokerPeers>,
+    checkpoint: tokio::sync::Mutex<ScrubCheckpoint>,
+    damage_found: Notify,
+    end: watch::Receiver<bool>,
+}
+
+/// Limits the rate of one task, and aborts its work at the end.
+struct RateLimit<'a> {
+    scrubber: &'a Scrubber,
+    bytes_per_second: u64,
+    throttle: Mutex<Throttle>,
+}
+
+/// Starts a scrubber for each log directory. A swap in progress delays its end.
+///
+/// # Panics
+/// Outside a tokio runtime.
+pub fn start_scrubbing(
+    partitions: &Arc<Partitions>,
+    settings: ScrubSettings,
+    peers: BrokerPeers,
+    controller: &ControllerChannel,
+) -> BackgroundTasks {
+    let (end, ended) = watch::channel(false);
+    let peers = Arc::new(peers);
+    let mut tasks = JoinSet::new();
+    for directory in partitions.logs().directories() {
+        let scrubber = Scrubber {
+            partitions: Arc::clone(partitions),
+            directory: Arc::clone(directory),
+            peers: Arc::clone(&peers),
+            checkpoint: tokio::sync::Mutex::default(),
+            damage_found: Notify::new(),
+            end: ended.clone(),
+        };
+        tasks.spawn(scrubber.run(settings, controller.clone()));
+    }
+    BackgroundTasks { end, tasks }
+}
+
+impl Scrubber {
+    async fn run(self, settings: ScrubSettings, controller: ControllerChannel) {
+        if !self.directory.is_online() {
+            return;
+        }
+        match checkpoint::load(self.environment().disk.as_ref(), &self.checkpoint_path()).await {
+            Ok(loaded) => *self.checkpoint.lock().await = loaded.unwrap_or_default(),
+            Err(error) => warn!("scrub log directory from its start: {error}"),
+        }
+        let rate = settings.bytes_per_second_max;
+        let (slow, fast) = (self.limit(rate), self.limit(rate.max(REPAIR_BYTES_PER_SECOND_MIN)));
+        let passes = schedule::run(&self, settings.interval_ms, &slow);
+        tokio::join!(biased; passes, damaged::run(&self, &fast), reports::run(&self, &controller));
+    }
+
+    fn limit(&self, bytes_per_second: u64) -> RateLimit<'_> {
+        RateLimit { scrubber: self, bytes_per_second, throttle: Mutex::default() }
+    }
+
+    /// Changes the checkpoint, and saves it if it differs.
+    async fn update_checkpoint(&self, update: impl FnOnce(&mut ScrubCheckpoint)) {
+        let mut checkpoint = self.checkpoint.lock().await;
+        let before = checkpoint.clone();
+        update(&mut checkpoint);
+        if *checkpoint == before || !self.directory.is_online() {
+            return;
+        }
+        let (disk, path) = (self.environment().disk.as_ref(), self.checkpoint_path());
+        if let Err(error) = checkpoint::save(disk, &path, &*checkpoint).await {
+            self.directory.health().operation_failed(&error);
+        }
+    }
+
+    /// Returns false if the scrubber is to end.
+    async fn sleep(&self, ms: u64) -> bool {
+        let sleep = self.environment().timers.sleep(Duration::from_millis(ms));
+        self.unless_ended(sleep).await.is_some()
+    }
+
+    /// Drops `work` when the scrubber is to end.
+    async fn unless_ended<T>(&self, work: impl Future<Output = T>) -> Option<T> {
+        let mut end = self.end.clone();
+        tokio::select! {
+            biased;
+            _ = end.wait_for(|end| *end) => None,
+            outcome = work => self.directory.is_online().then_some(outcome),
+        }
+    }
+
+    /// The partition, if it is in this log directory.
+    fn partition(&self, position: ScrubPosition) -> Option<Arc<LocalPartition>> {
+        self.partition_anywhere(position).filter(|partition| self.has(partition))
+    }
+
+    fn partition_anywhere(&self, position: ScrubPosition) -> Option<Arc<LocalPartition>> {
+        let id = TopicIdPartition { topic_id: position.topic_id, partition: position.partition };
+        self.partitions.online(id)
+    }
+
+    fn has(&self, partition: &LocalPartition) -> bool {
+        Arc::ptr_eq(&partition.log_directory(), &self.directory)
+    }
+
+    fn checkpoint_path(&self) -> PathBuf {
+        self.directory.path().join(ScrubCheckpoint::FILE_NAME)
+    }
+
+    fn environment(&self) -> &Environment {
+        &self.partitions.shared.parts.environment
+    }
+
+    fn monotonic_ms(&self) -> u64 {
+        self.environment().clock.now().monotonic_ms
+    }
+}
+
+impl Pace for RateLimit<'_> {
+    fn pass(&self, bytes: u64) -> Pin<Box<dyn Future<Output = bool> + Send + '_>> {
+        let mut throttle = lock(&self.throttle);
+        let now_ms = self.scrubber.monotonic_ms();
+        let wait_ms = throttle.note(bytes, self.bytes_per_second as f64, now_ms);
+        Box::pin(async move {
+            match wait_ms {
+                0 => self.scrubber.unless_ended(yield_now()).await.is_some(),
+                _ => self.scrubber.sleep(wait_ms).await,
+            }
+        })
+    }
+}

@@ -1,0 +1,346 @@
+//! One attempt to repair a segment: finds a replacement for each damaged range, and swaps the
+//! segment if there is any. `replica::RangeCopy` and `replica::RepairAudit` decide what is usable.
+//!
+//! The candidates, from the cheapest to the most expensive:
+//! 1. The page cache, which may be intact although the device is not.
+//! 2. A copy without gaps, pieced together from remote storage and all other replicas.
+//! 3. The very batches that were damaged, from one compacted replica.
+//! 4. What one compacted replica has left of the range, after an audit of both logs. A large
+//!    range takes several attempts, each with its own audit.
+
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+
+use protocol::ids::{BrokerId, Offset};
+use protocol::records::BatchHeader;
+use replica::{AbortedRange, AuditScope, CopyRefusal, Gaps, Isolation, RangeCopy, RepairAudit};
+use storage::cleaner::Pace;
+use storage::log::{
+    DamageFault, DamagedRange, DamagedSegment, LogError, Replacement, ScrubError, SegmentRepair,
+};
+
+use super::sources::{self, FETCH_BYTES_MAX, SourceError};
+use super::{LocalPartition, Scrubber, position_of};
+
+/// The memory for the batches of one attempt. More damage takes several attempts.
+const COPIED_BYTES_MAX: usize = 64 << 20;
+/// After this time an attempt swaps in what it has, and lets other segments take their turn.
+const COPY_MS_MAX: u64 = 20_000;
+
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Outcome {
+    /// The new segment may have damage left.
+    Swapped,
+    /// No other replica has the missing offsets either, for example after compaction.
+    GapAccepted,
+    Unchanged {
+        obstacle: String,
+    },
+}
+
+pub(super) struct Repair<'a> {
+    pub(super) scrubber: &'a Scrubber,
+    pub(super) partition: &'a LocalPartition,
+    pub(super) pace: &'a dyn Pace,
+}
+
+/// The other replicas, each with the last reason why it was of no use.
+type Sources = BTreeMap<BrokerId, Option<SourceError>>;
+
+impl Repair<'_> {
+    pub(super) async fn run(&self, damaged: &DamagedSegment) -> Result<Outcome, ScrubError> {
+        let (scrubber, log) = (self.scrubber, self.partition.log());
+        if let Some(missing) = damaged.missing()
+            && missing.offsets.start <= log.log_start_offset()
+        {
+            let start =
+                scrubber.unless_ended(self.first_offset_elsewhere(missing.offsets.end)).await;
+            log.advance_log_start(start.ok_or(ScrubError::Aborted)?).await?;
+            self.partition.on_moved();
+            if log.log_start_offset() >= missing.offsets.end {
+                return Ok(Outcome::GapAccepted);
+            }
+        }
+        // Producers must not pay for an attempt that fills the disk.
+        let needed_bytes = log.size_bytes().min(log.config().segment_bytes.into());
+        let space = scrubber.environment().disk.space(scrubber.directory.path()).await;
+        if space.is_ok_and(|space| space.usable_bytes < needed_bytes) {
+            let obstacle = "the disk has no space for a new segment".to_owned();
+            return Ok(Outcome::Unchanged { obstacle });
+        }
+        let repair = scrubber.unless_ended(log.begin_repair(damaged)).await;
+        let repair = repair.ok_or(ScrubError::Aborted)??;
+        let replicas = sources::other_replicas(self.partition).into_iter();
+        let mut sources: Sources = replicas.map(|broker| (broker, None)).collect();
+        let (mut replacements, mut size) = (Vec::new(), 0);
+        let deadline_ms = scrubber.monotonic_ms() + COPY_MS_MAX;
+        for range in &damaged.ranges {
+            let found = scrubber.unless_ended(self.find(&repair, range, &mut sources)).await;
+            if let Some(replacement) = found.ok_or(ScrubError::Aborted)?? {
+                size += replacement.batches.len();
+                replacements.push(replacement);
+            }
+            let is_overdue = scrubber.monotonic_ms() >= deadline_ms;
+            if size >= COPIED_BYTES_MAX || is_overdue && repair.is_sufficient(&replacements) {
+                break;
+            }
+        }
+        if !repair.is_sufficient(&replacements) {
+            if damaged.missing().is_some() && confirm_gap(&sources) {
+                return Ok(Outcome::GapAccepted);
+            }
+            return Ok(Outcome::Unchanged { obstacle: describe(&sources) });
+        }
+        if repair.rewind_cleaner() {
+            let logs = scrubber.partitions.logs();
+            logs.checkpoint_cleaner_offsets_in(&scrubber.directory)
+                .await
+                .map_err(LogError::Disk)?;
+        }
+        let shared = &scrubber.partitions.shared;
+        repair.replace(&replacements, self.pace, shared.wall_ms()).await?;
+        shared.request_removals();
+        self.partition.on_moved();
+        if damaged.missing().is_some() {
+            // More offsets may be missing after the new segment.
+            let base_offset = replacements[0].range.offsets.start;
+            scrubber.report_damaged(position_of(self.partition, base_offset)).await;
+        }
+        Ok(Outcome::Swapped)
+    }
+
+    /// The offset up to which all other replicas have deleted the missing records at the start of
+    /// the log, which end at `end`.
+    async fn first_offset_elsewhere(&self, end: Offset) -> Offset {
+        let (peers, start) = (&self.scrubber.peers, self.partition.log().log_start_offset());
+        let mut first = None;
+        for broker in sources::other_replicas(self.partition) {
+            let offsets = start..first.unwrap_or(end.min(self.partition.high_watermark()));
+            first = Some(sources::first_offset_in(peers, broker, self.partition, offsets).await);
+        }
+        first.unwrap_or(start)
+    }
+
+    async fn find(
+        &self,
+        repair: &SegmentRepair<'_>,
+        range: &DamagedRange,
+        sources: &mut Sources,
+    ) -> Result<Option<Replacement>, ScrubError> {
+        let log = self.partition.log();
+        let replacement = |batches: &[u8], is_complete| {
+            Some(Replacement { range: range.clone(), batches: batches.to_vec(), is_complete })
+        };
+        let (is_missing, is_compacted) = (range.fault == DamageFault::Missing, log.is_compacted());
+        if is_missing && !is_compacted {
+            return Ok(self.find_missing(range.clone(), sources).await);
+        }
+        let cached =
+            match !is_missing && range.bytes.end - range.bytes.start <= COPIED_BYTES_MAX as u64 {
+                true => Some(repair.cached_bytes(range).await?),
+                false => None,
+            };
+        let original_in = |copy: &RangeCopy| copy.original_of(cached.as_ref()?);
+        if let Some(cached) = &cached {
+            let mut copy = self.new_copy(range, Gaps::Allowed);
+            let is_accepted = copy.accept(cached, |offset| log.epoch_at(offset)).is_ok();
+            if is_accepted && copy.batches() == cached {
+                return Ok(replacement(cached, true));
+            }
+        }
+        if !is_missing {
+            let copy = self.copy_without_gaps(range, sources).await;
+            let is_complete = copy.next_offset().is_none();
+            if !is_compacted && (is_complete || copy.batches().len() >= COPIED_BYTES_MAX) {
+                return Ok(replacement(copy.batches(), is_complete));
+            }
+            if let Some(original) = original_in(&copy).filter(|_| is_complete) {
+                return Ok(replacement(&original, true));
+            }
+        }
+        let mut copies = Vec::new();
+        for (broker, failure) in reachable(sources) {
+            let mut copy = self.new_copy(range, Gaps::Allowed);
+            *failure = self
+                .fill(&mut copy, range, broker)
+                .await
+                .err()
+                .or(failure.take().filter(|_| !is_compacted));
+            if let Some(original) = original_in(&copy) {
+                return Ok(replacement(&original, true));
+            }
+            let is_complete = copy.next_offset().is_none();
+            if is_complete && is_missing && copy.batches().is_empty() {
+                *failure = Some(CopyRefusal::Gap(range.offsets.start).into());
+            } else if is_compacted && (is_complete || copy.batches().len() >= COPIED_BYTES_MAX) {
+                if !is_complete {
+                    self.abdicate_if_missing(range);
+                }
+                copy.end_between_transactions();
+                if is_complete || !copy.batches().is_empty() {
+                    copies.push((broker, copy));
+                }
+            }
+        }
+        // A replica that has lost records must not win against one that has them.
+        copies.sort_by_key(|(_, copy)| Reverse(copy.batches().len()));
+        for (broker, copy) in &copies {
+            match self.audit(range, copy, *broker).await? {
+                None => return Ok(replacement(copy.batches(), copy.next_offset().is_none())),
+                failure => _ = sources.insert(*broker, failure),
+            }
+        }
+        Ok(None)
+    }
+
+    /// The first records of a gap that any replica has.
+    async fn find_missing(
+        &self,
+        mut range: DamagedRange,
+        sources: &mut Sources,
+    ) -> Option<Replacement> {
+        let mut copy = self.copy_without_gaps(&range, sources).await;
+        if let Some(start) = copy.offset_after_gap().filter(|_| confirm_gap(sources)) {
+            range.offsets.start = start;
+            copy = self.copy_without_gaps(&range, sources).await;
+        }
+        let (batches, is_complete) = (copy.batches().to_vec(), copy.next_offset().is_none());
+        (!batches.is_empty()).then_some(Replacement { range, batches, is_complete })
+    }
+
+    async fn copy_without_gaps(&self, range: &DamagedRange, sources: &mut Sources) -> RangeCopy {
+        let mut copy = self.new_copy(range, Gaps::Refused);
+        loop {
+            let before = copy.next_offset();
+            self.fill_from_tier(&mut copy).await;
+            for (broker, failure) in reachable(sources) {
+                *failure = self.fill(&mut copy, range, broker).await.err().or(failure.take());
+            }
+            if copy.next_offset() == before {
+                return copy;
+            }
+        }
+    }
+
+    /// Adds the next batches that remote storage has, if any.
+    async fn fill_from_tier(&self, copy: &mut RangeCopy) {
+        while let Some(offset) = copy.next_offset()
+            && copy.batches().len() < COPIED_BYTES_MAX
+            && let Some(records) = sources::read_tier(self.partition, offset).await
+            && copy.accept(&records, |offset| self.partition.log().epoch_at(offset)).is_ok()
+        {
+            self.pace.pass(records.len() as u64).await;
+        }
+    }
+
+    /// Fetches until the copy is complete or too large.
+    async fn fill(
+        &self,
+        copy: &mut RangeCopy,
+        range: &DamagedRange,
+        broker: BrokerId,
+    ) -> Result<(), SourceError> {
+        let (peers, log) = (&self.scrubber.peers, self.partition.log());
+        while let Some(offset) = copy.next_offset()
+            && copy.batches().len() < COPIED_BYTES_MAX
+        {
+            let isolation = Isolation::ReadUncommitted;
+            // Usually the copy has the size of the damage. The next header confirms its offsets.
+            let expected = (range.bytes.end - range.bytes.start) as usize + BatchHeader::SIZE;
+            let max_bytes = match copy.batches().is_empty() && !range.bytes.is_empty() {
+                true => expected.min(FETCH_BYTES_MAX as usize) as i32,
+                false => FETCH_BYTES_MAX,
+            };
+            let fetched =
+                sources::fetch(peers, broker, self.partition, offset, isolation, max_bytes).await?;
+            copy.accept(&fetched.records, |offset| log.epoch_at(offset))?;
+            self.pace.pass(fetched.records.len() as u64).await;
+        }
+        Ok(())
+    }
+
+    /// Returns the reason why the copy must not be used, if there is one.
+    async fn audit(
+        &self,
+        range: &DamagedRange,
+        copy: &RangeCopy,
+        broker: BrokerId,
+    ) -> Result<Option<SourceError>, ScrubError> {
+        let log = self.partition.log();
+        let stable_end = log.last_stable_offset(self.partition.high_watermark());
+        let stable = log.log_start_offset()..stable_end.max(log.cleaned_to().unwrap_or(stable_end));
+        let listed = log.aborted_transactions(stable.start, stable.end).into_iter();
+        let mut aborted = Vec::from_iter(listed.map(|transaction| AbortedRange {
+            producer_id: transaction.producer_id.0,
+            first_offset: transaction.first_offset,
+            marker_offset: transaction.last_offset,
+        }));
+        // A missing segment gets a new transaction index.
+        if range.fault == DamageFault::Missing {
+            aborted.extend(copy.aborted_transactions());
+        }
+        let damage_end = range.offsets.end;
+        let offsets = range.offsets.start..copy.next_offset().unwrap_or(damage_end);
+        let mut scope = AuditScope { offsets, damage_end, stable, first_hash: 0 };
+        loop {
+            let mut audit =
+                RepairAudit::new(scope.clone(), copy.batches(), aborted.iter().copied());
+            let mut visit = |base_offset, bytes: &[u8]| audit.on_local_batch(base_offset, bytes);
+            log.visit_intact_batches(self.pace, &mut visit).await?;
+            match (self.compare(&mut audit, broker).await, audit.next_pass()) {
+                (Ok(()), Some(first_hash)) => scope.first_hash = first_hash,
+                (compared, _) => return Ok(compared.err()),
+            }
+            self.abdicate_if_missing(range);
+        }
+    }
+
+    /// Called when a repair needs several audits. Consumers wait at a gap, so another replica
+    /// should lead meanwhile.
+    fn abdicate_if_missing(&self, range: &DamagedRange) {
+        if range.fault == DamageFault::Missing {
+            self.partition.leave_damaged();
+        }
+    }
+
+    async fn compare(
+        &self,
+        audit: &mut RepairAudit<'_>,
+        broker: BrokerId,
+    ) -> Result<(), SourceError> {
+        let (peers, isolation) = (&self.scrubber.peers, Isolation::ReadCommitted);
+        while let Some(offset) = audit.next_offset()? {
+            let fetched =
+                sources::fetch(peers, broker, self.partition, offset, isolation, FETCH_BYTES_MAX);
+            let fetched = fetched.await?;
+            audit.on_source_records(&fetched.records, fetched.aborted);
+            self.pace.pass(fetched.records.len() as u64).await;
+        }
+        Ok(())
+    }
+
+    fn new_copy(&self, range: &DamagedRange, gaps: Gaps) -> RangeCopy {
+        RangeCopy::new(range.offsets.clone(), self.partition.log().log_start_offset(), gaps)
+    }
+}
+
+/// An attempt waits for an unreachable broker only once.
+fn reachable(sources: &mut Sources) -> Vec<(BrokerId, &mut Option<SourceError>)> {
+    let sources = sources.iter_mut().map(|(broker, failure)| (*broker, failure));
+    sources.filter(|(_, failure)| !matches!(failure, Some(SourceError::Unreachable))).collect()
+}
+
+fn confirm_gap(sources: &Sources) -> bool {
+    CopyRefusal::confirm_gap(sources.values().map(|failure| failure.as_ref()?.refusal()))
+}
+
+fn describe(sources: &Sources) -> String {
+    let failures = sources.iter().map(|(broker, failure)| match failure {
+        Some(failure) => format!("broker {broker}: {failure}"),
+        None => format!("broker {broker}: its copy is too large"),
+    });
+    match sources.is_empty() {
+        true => "there is no other replica".to_owned(),
+        false => failures.collect::<Vec<_>>().join("; "),
+    }
+}

@@ -1,0 +1,165 @@
+//! Reads committed records from another replica, leader or follower, Klamm or Apache Kafka, or
+//! from remote storage.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use protocol::ErrorCode;
+use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
+use protocol::generated::{FetchRequest, FetchResponse};
+use protocol::ids::{BrokerId, Offset};
+use protocol::records::BatchHeader;
+use protocol::wire::Records;
+use replica::{CopyRefusal, Isolation};
+use storage::log::ReadRequest;
+use tokio::time::timeout;
+
+use super::LocalPartition;
+use crate::{RemoteRead, until_available};
+use context::broker_peers::{BrokerPeers, debugging_fetch};
+
+pub(super) const FETCH_BYTES_MAX: i32 = 1 << 20;
+const TIMEOUT: Duration = Duration::from_secs(10);
+
+#[derive(Debug, Clone, thiserror::Error)]
+pub(super) enum SourceError {
+    #[error("it is unreachable")]
+    Unreachable,
+    #[error("it responds with {0}")]
+    Response(ErrorCode),
+    #[error(transparent)]
+    Refused(#[from] CopyRefusal),
+}
+
+impl SourceError {
+    pub(super) const fn refusal(&self) -> Option<&CopyRefusal> {
+        match self {
+            Self::Refused(refusal) => Some(refusal),
+            Self::Unreachable | Self::Response(_) => None,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
+pub(super) struct Fetched {
+    pub(super) records: Vec<u8>,
+    /// Producer ids and first offsets.
+    pub(super) aborted: BTreeSet<(i64, Offset)>,
+}
+
+pub(super) fn other_replicas(partition: &LocalPartition) -> Vec<BrokerId> {
+    let (parts, id) = (partition.parts(), partition.id());
+    let published = parts.metadata.current();
+    let registration = published.image.topics().partition(id.topic_id, id.partition);
+    let replicas = registration.iter().flat_map(|it| it.replicas.iter().copied().map(BrokerId));
+    replicas.filter(|broker| *broker != parts.settings.local).collect()
+}
+
+pub(super) async fn fetch(
+    peers: &BrokerPeers,
+    broker: BrokerId,
+    partition: &LocalPartition,
+    offset: Offset,
+    isolation: Isolation,
+    max_bytes: i32,
+) -> Result<Fetched, SourceError> {
+    let request =
+        |version| FetchRequest { max_bytes, ..request(partition, offset, isolation, version) };
+    let response = peers.ask(broker, TIMEOUT, request).await.or(Err(SourceError::Unreachable))?;
+    let response: FetchResponse<'_> = response.decode().or(Err(SourceError::Unreachable))?;
+    let data = response.responses.first().and_then(|topic| topic.partitions.first());
+    let error_code = data.map_or(response.error_code, |data| data.error_code);
+    if error_code != ErrorCode::NONE {
+        return Err(SourceError::Response(error_code));
+    }
+    // A throttled response has no partitions.
+    let Some(data) = data else { return Ok(Fetched::default()) };
+    let records = match data.records {
+        Some(Records::Inline(records)) => records.to_vec(),
+        Some(Records::External { .. }) | None => Vec::new(),
+    };
+    let aborted = data.aborted_transactions.iter().flatten();
+    let aborted = aborted.map(|it| (it.producer_id, Offset(it.first_offset))).collect();
+    Ok(Fetched { records, aborted })
+}
+
+/// The first of these offsets that a replica may have, or their end. Bisects, because an error
+/// response has no log start offset.
+pub(super) async fn first_offset_in(
+    peers: &BrokerPeers,
+    broker: BrokerId,
+    partition: &LocalPartition,
+    mut offsets: Range<Offset>,
+) -> Offset {
+    let fetch_at = |offset| fetch(peers, broker, partition, offset, Isolation::ReadUncommitted, 1);
+    // Offsets beyond the log end of a lagging replica are out of range too.
+    if fetch_at(partition.high_watermark()).await.is_err() {
+        return offsets.start;
+    }
+    let mut probe = offsets.start;
+    while !offsets.is_empty() {
+        match fetch_at(probe).await {
+            Err(SourceError::Response(ErrorCode::OFFSET_OUT_OF_RANGE)) => {
+                offsets.start = probe.next()
+            }
+            Err(_) => break,
+            Ok(_) => offsets.end = probe,
+        }
+        probe = Offset(offsets.start.0.midpoint(offsets.end.0));
+    }
+    offsets.start
+}
+
+/// Whether another replica returns the committed record at `offset`.
+///
+/// # Errors
+/// The error of its response, OFFSET_OUT_OF_RANGE in a gap of its log, or NETWORK_EXCEPTION.
+pub async fn has_record(
+    peers: &BrokerPeers,
+    broker: BrokerId,
+    partition: &LocalPartition,
+    offset: Offset,
+) -> Result<bool, ErrorCode> {
+    match fetch(peers, broker, partition, offset, Isolation::ReadUncommitted, 1).await {
+        Ok(fetched) => match BatchHeader::decode(&fetched.records) {
+            Ok(first) if first.base_offset > offset.0 => Err(ErrorCode::OFFSET_OUT_OF_RANGE),
+            first => Ok(first.is_ok()),
+        },
+        Err(SourceError::Response(error)) => Err(error),
+        Err(_) => Err(ErrorCode::NETWORK_EXCEPTION),
+    }
+}
+
+/// The remote batches from `offset` on; none if remote storage does not deliver any.
+pub(super) async fn read_tier(partition: &LocalPartition, offset: Offset) -> Option<Vec<u8>> {
+    let tier = partition.is_tiered().then(|| partition.tier().ok())??;
+    let request = ReadRequest::new(offset, partition.high_watermark(), FETCH_BYTES_MAX as usize);
+    let read = until_available(|| Arc::clone(&tier).read(partition, request, false));
+    match timeout(TIMEOUT, read).await {
+        Ok(Ok(RemoteRead::Records { slice, .. })) => slice.copy(slice.size).await.ok(),
+        _ => None,
+    }
+}
+
+fn request(
+    partition: &LocalPartition,
+    offset: Offset,
+    isolation: Isolation,
+    version: i16,
+) -> FetchRequest<'static> {
+    let id = partition.id();
+    let topic = FetchTopic {
+        topic: partition.topic_partition().topic.to_string().into(),
+        topic_id: id.topic_id,
+        partitions: vec![FetchPartition {
+            partition: id.partition,
+            fetch_offset: offset.0,
+            partition_max_bytes: FETCH_BYTES_MAX,
+            ..FetchPartition::default()
+        }],
+    };
+    let isolation_level = i8::from(isolation == Isolation::ReadCommitted);
+    FetchRequest { isolation_level, ..debugging_fetch(topic, version) }
+}
