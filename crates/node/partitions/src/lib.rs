@@ -63,7 +63,7 @@ pub use upkeep::moves::start_mover;
 pub use partition::offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub use partition::produce_window::Room;
 pub use partition::read::{Found, PartitionRead, ReadLimits};
-pub use upkeep::scrubbing::{has_record, start_scrubbing};
+pub use upkeep::scrubbing::{has_record, other_replicas, start_scrubbing};
 pub(crate) use partition::shared::IsrProposal;
 pub use partition::shared::{PartitionParts, PartitionSettings};
 pub use partition::tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};

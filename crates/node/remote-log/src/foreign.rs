@@ -13,6 +13,7 @@ use protocol::sync::lock;
 use tier::{Layout, PartitionName, foreign_segment};
 use tracing::warn;
 
+use super::status::label;
 use super::gauges::Operation;
 use super::status::CHECK;
 use super::{RemoteLog, TierError};
@@ -112,7 +113,7 @@ impl RemoteLog {
                 self.local
             ),
             next_step: next_step.to_owned(),
-            partitions: shared().map(|it| (it.name.topic.to_string(), it.name.partition)).collect(),
+            partitions: shared().map(|it| label(&it.name)).collect(),
         })
     }
 

@@ -12,7 +12,7 @@ use tier::{Holder, Layout, PartitionName};
 use tracing::{info, warn};
 
 use super::gauges::Operation;
-use super::{RemoteLog, TierError};
+use super::{RemoteLog, TierError, name_of};
 use context::effective_config::TopicConfigs;
 use context::findings::{Finding, RaisedFinding, TierUsage};
 use partitions::LocalPartition;
@@ -145,7 +145,7 @@ impl RemoteLog {
                 tiered.status().failures.iter().next().map(|(it, error)| format!("{it}: {error}"));
             if failure.is_some() {
                 error = error.or(failure);
-                affected.push(label(partition));
+                affected.push(label(&name_of(partition)));
                 lag_bytes += self.usage(partition).map_or(0, |usage| usage.copy_lag.bytes);
             }
         }
@@ -200,7 +200,7 @@ impl RemoteLog {
             is_critical,
             message,
             next_step,
-            partitions: vec![label(partition)],
+            partitions: vec![label(&name_of(partition))],
         };
         let gap = tiered.status().gap.filter(|offset| *offset >= log.log_start_offset());
         let found = self.with_segments(partition, |segments, lineage| {
@@ -277,7 +277,7 @@ impl RemoteLog {
         since_ms: &mut Option<u64>,
     ) -> Option<Finding> {
         let loading = partitions.iter().filter(|it| self.topic.with(it, |_| ()).is_err());
-        let (partitions, now_ms) = (Vec::from_iter(loading.map(|it| label(it))), self.now_ms());
+        let (partitions, now_ms) = (Vec::from_iter(loading.map(|it| label(&name_of(it)))), self.now_ms());
         *since_ms = since_ms.or(Some(now_ms)).filter(|_| !partitions.is_empty());
         (now_ms >= (*since_ms)? + LOADING_MS_MAX).then(|| Finding {
             check: CHECK,
@@ -319,8 +319,9 @@ impl RemoteLog {
     }
 }
 
-fn label(partition: &LocalPartition) -> (String, i32) {
-    (partition.topic_partition().topic.to_string(), partition.id().partition)
+/// Names a partition in a finding.
+pub(super) fn label(name: &PartitionName) -> (String, i32) {
+    (name.topic.to_string(), name.partition)
 }
 
 fn gap_remedy(holder: Option<Holder>) -> String {

@@ -5,13 +5,13 @@
 use std::ops::Range;
 
 use futures_util::future::join_all;
-use protocol::ids::{BrokerId, Offset};
+use protocol::ids::Offset;
 use tier::{Holder, OtherReplica};
 use tracing::warn;
 
 use super::upkeep::TieredPartition;
 use super::{RemoteLog, TierError, name_of};
-use partitions::{LocalPartition, has_record};
+use partitions::{LocalPartition, has_record, other_replicas};
 
 impl RemoteLog {
     /// Abdicates if the successor has records between remote storage and the local log. Returns
@@ -22,7 +22,8 @@ impl RemoteLog {
         tiered: &TieredPartition,
     ) -> Result<bool, TierError> {
         let gap = self.with_segments(partition, |segments, lineage| {
-            segments.uncopied_gap(&self.local_log(partition, lineage))
+            let log = partition.log();
+            segments.uncopied_gap(lineage, log.log_start_offset()..log.local_start_offset())
         })?;
         let (mut holder, epoch) = (None, partition.leader_epoch());
         // The log start may have moved between the reads of the two offsets.
@@ -46,14 +47,8 @@ impl RemoteLog {
         partition: &LocalPartition,
         gap: &Range<Offset>,
     ) -> Vec<OtherReplica> {
-        let (published, id) = (self.parts.metadata.current(), partition.id());
-        let Some(registration) = published.image.topics().partition(id.topic_id, id.partition)
-        else {
-            return Vec::new();
-        };
-        let others = registration.replicas.iter().copied().filter(|id| *id != self.local.0);
-        let probes = others.map(|id| async move {
-            let probe = |offset| has_record(&self.parts.peers, BrokerId(id), partition, offset);
+        let probes = other_replicas(partition).into_iter().map(|(broker, is_in_sync)| async move {
+            let probe = |offset| has_record(&self.parts.peers, broker, partition, offset);
             let first = match probe(gap.start).await {
                 // Its log may end there. Then the next offset is out of range.
                 Ok(false) => probe(gap.start.next()).await.map(|_| false),
@@ -62,8 +57,7 @@ impl RemoteLog {
             let last_offset = gap.end.plus(-1);
             let last = if last_offset == gap.start { first } else { probe(last_offset).await };
             let is_serving = probe(partition.high_watermark()).await.is_ok();
-            let is_in_sync = registration.isr.contains(&id);
-            OtherReplica { broker: BrokerId(id), is_in_sync, first, last, is_serving }
+            OtherReplica { broker, is_in_sync, first, last, is_serving }
         });
         join_all(probes).await
     }

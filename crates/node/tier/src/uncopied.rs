@@ -9,7 +9,7 @@ use std::ops::Range;
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, Offset};
 
-use crate::{LocalLog, RemotePartition};
+use crate::{Lineage, RemotePartition};
 
 /// Whether a fetch from another replica has returned records, or its error.
 pub type Probe = Result<bool, ErrorCode>;
@@ -38,12 +38,14 @@ pub enum Holder {
 
 impl RemotePartition {
     /// The offsets between the end of remote storage and the first local record, if there are any.
-    pub fn uncopied_gap(&self, log: &LocalLog) -> Option<Range<Offset>> {
-        let (end, chain) = (log.local_start, |offset| self.chain(&log.lineage, offset));
-        if end <= log.log_start || chain(end.plus(-1)).next().is_some() {
+    /// `not_local` reaches from the log start offset to the local log start offset.
+    pub fn uncopied_gap(&self, lineage: &Lineage, not_local: Range<Offset>) -> Option<Range<Offset>> {
+        let Range { start: log_start, end } = not_local;
+        let chain = |offset| self.chain(lineage, offset);
+        if end <= log_start || chain(end.plus(-1)).next().is_some() {
             return None;
         }
-        let start = chain(log.log_start).last().map_or(log.log_start, |link| link.offsets.end);
+        let start = chain(log_start).last().map_or(log_start, |link| link.offsets.end);
         Some(start..end)
     }
 }

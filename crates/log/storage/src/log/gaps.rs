@@ -50,7 +50,8 @@ impl Log {
     /// marker, or when the disk fails.
     pub async fn check_aborts_are_known(&self, slice: &LogSlice) -> Result<(), LogError> {
         let Some(end) = slice.next_gap else { return Ok(()) };
-        let bytes = self.read_slice(slice).await?;
+        // A gap is rare, so the box keeps the future of every other read small.
+        let bytes = Box::pin(self.read_slice(slice)).await?;
         let mut batches = StoredBatches::new(&bytes, 0).map_while(Result::ok);
         match batches.any(|batch| batch.header().attributes.is_transactional()) {
             true => Err(LogError::Missing { end }),

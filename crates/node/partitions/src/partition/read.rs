@@ -166,7 +166,7 @@ impl LocalPartition {
                 if self.is_repairable() && client.is_none_or(|client| !client.is_repair) {
                     slice.check_no_gap().map_err(|error| self.on_log_error(&error))?;
                     if aborted.is_some() {
-                        let checked = Box::pin(self.log().check_aborts_are_known(&slice)).await;
+                        let checked = self.log().check_aborts_are_known(&slice).await;
                         checked.map_err(|error| self.on_log_error(&error))?;
                     }
                 }

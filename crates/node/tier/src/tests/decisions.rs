@@ -163,7 +163,8 @@ fn only_a_gap_that_no_upload_has_passed_is_uncopied() {
     let gap = |segments: &[Range<i64>], local_start| {
         let segments =
             (1..).zip(segments).map(|(id, it)| segment(id, it.clone(), &[(0, it.start)]));
-        let gap = partition(segments).uncopied_gap(&log(&[(0, 0)], &[local_start, 40]));
+        let log = log(&[(0, 0)], &[local_start, 40]);
+        let gap = partition(segments).uncopied_gap(&log.lineage, log.log_start..log.local_start);
         gap.map(|gap| gap.start.0..gap.end.0)
     };
     assert_eq!([0, 20].map(|start| gap(&[], start)), [None, Some(0..20)]);

@@ -36,7 +36,7 @@ use context::broker_peers::BrokerPeers;
 use context::environment::Environment;
 use controller::ControllerChannel;
 
-pub use sources::has_record;
+pub use sources::{has_record, other_replicas};
 
 /// The least rate of a repair, which consumers may be waiting for.
 const REPAIR_BYTES_PER_SECOND_MIN: u64 = 128 << 20;

@@ -70,7 +70,7 @@ impl Repair<'_> {
         }
         let repair = scrubber.unless_ended(log.begin_repair(damaged)).await;
         let repair = repair.ok_or(ScrubError::Aborted)??;
-        let replicas = sources::other_replicas(self.partition).into_iter();
+        let replicas = sources::other_replicas(self.partition).into_iter().map(|(broker, _)| broker);
         let mut sources: Sources = replicas.map(|broker| (broker, None)).collect();
         let (mut replacements, mut size) = (Vec::new(), 0);
         let deadline_ms = scrubber.monotonic_ms() + COPY_MS_MAX;
@@ -114,7 +114,7 @@ impl Repair<'_> {
     async fn first_offset_elsewhere(&self, end: Offset) -> Offset {
         let (peers, start) = (&self.scrubber.peers, self.partition.log().log_start_offset());
         let mut first = None;
-        for broker in sources::other_replicas(self.partition) {
+        for (broker, _) in sources::other_replicas(self.partition) {
             let offsets = start..first.unwrap_or(end.min(self.partition.high_watermark()));
             first = Some(sources::first_offset_in(peers, broker, self.partition, offsets).await);
         }

@@ -49,12 +49,15 @@ pub(super) struct Fetched {
     pub(super) aborted: BTreeSet<(i64, Offset)>,
 }
 
-pub(super) fn other_replicas(partition: &LocalPartition) -> Vec<BrokerId> {
+/// Returns the other replicas in the order of the assignment, each with whether it is in the ISR.
+pub fn other_replicas(partition: &LocalPartition) -> Vec<(BrokerId, bool)> {
     let (parts, id) = (partition.parts(), partition.id());
     let published = parts.metadata.current();
-    let registration = published.image.topics().partition(id.topic_id, id.partition);
-    let replicas = registration.iter().flat_map(|it| it.replicas.iter().copied().map(BrokerId));
-    replicas.filter(|broker| *broker != parts.settings.local).collect()
+    let Some(registration) = published.image.topics().partition(id.topic_id, id.partition) else {
+        return Vec::new();
+    };
+    let others = registration.replicas.iter().filter(|id| **id != parts.settings.local.0);
+    others.map(|id| (BrokerId(*id), registration.isr.contains(id))).collect()
 }
 
 pub(super) async fn fetch(
