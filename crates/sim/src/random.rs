@@ -2,6 +2,7 @@
 //! that a new consumer does not change the numbers of the others.
 
 use context::random::Random;
+use protocol::random::SplitMix64;
 
 /// The stream of `name` in a run.
 pub(crate) fn stream(seed: u64, name: &str) -> Random {
@@ -23,10 +24,7 @@ pub(crate) fn happens(random: &Random, percent: usize) -> bool {
     random.below(100) < percent
 }
 
-/// The finaliser of SplitMix64.
-pub(crate) const fn mix(number: u64) -> u64 {
-    let number = number.wrapping_add(0x9e37_79b9_7f4a_7c15);
-    let number = (number ^ (number >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    let number = (number ^ (number >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-    number ^ (number >> 31)
+/// The first number of the sequence of a seed.
+pub(crate) const fn mix(seed: u64) -> u64 {
+    SplitMix64::new(seed).number()
 }

@@ -14,15 +14,10 @@ use std::ops::RangeInclusive;
 use std::sync::Arc;
 
 use client::ErrorCode;
+use client::producer::{DEFAULT_BUFFER_MEMORY, DEFAULT_MAX_REQUEST_SIZE};
 
 /// An upper bound of the bytes of a batch with one record, without key, value and headers.
 const RECORD_OVERHEAD_BYTES: usize = 100;
-
-/// The default of `max.request.size`.
-const RECORD_BYTES_MAX: usize = 1 << 20;
-
-/// The default of `buffer.memory`.
-const BUFFER_BYTES: usize = 32 << 20;
 
 /// The bytes by which the estimate for a store's write can exceed its changelog record.
 const ESTIMATE_ERROR_BYTES: usize = 96;
@@ -79,7 +74,7 @@ pub(crate) struct BeyondHorizon {
 impl Default for Limits {
     fn default() -> Self {
         Self {
-            record_bytes_max: (RECORD_BYTES_MAX, "max.request.size"),
+            record_bytes_max: (DEFAULT_MAX_REQUEST_SIZE, "max.request.size"),
             is_compressed: false,
             rules: Vec::new(),
             restart_count: 0,
@@ -90,9 +85,9 @@ impl Default for Limits {
 impl Limits {
     pub(crate) fn of_producer(properties: &client::Properties) -> client::Result<Self> {
         let read = |name, default| properties.number(name).map(|it| (it.unwrap_or(default), name));
-        let request = read("max.request.size", RECORD_BYTES_MAX)?;
+        let request = read("max.request.size", DEFAULT_MAX_REQUEST_SIZE)?;
         Ok(Self {
-            record_bytes_max: request.min(read("buffer.memory", BUFFER_BYTES)?),
+            record_bytes_max: request.min(read("buffer.memory", DEFAULT_BUFFER_MEMORY)?),
             is_compressed: properties.get("compression.type").is_some_and(|it| it != "none"),
             ..Self::default()
         })

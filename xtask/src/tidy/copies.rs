@@ -20,6 +20,8 @@ const JOBS: &[(&str, &str, &str)] = &[
         "`protocol::Backoff`",
     ),
     ("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789[-+]", "", "`base64`"),
+    ("0x(bf58_?476d|BF58_?476D)", "base/protocol/src/random.rs", "`protocol::random`"),
+    (r#""\{\w*:02x\}""#, "", "`hex`"),
     (r"# (HELP|TYPE) \{", "base/exposition/", "`exposition`"),
 ];
 

@@ -1,14 +1,9 @@
 //! Nonces and tokens, from the operating system's secure random numbers.
 
-use std::fmt::Write;
-
 /// 128 random bits in hex.
 pub fn nonce() -> String {
     let mut bytes = [0; 16];
     // The first use of aws-lc's generator would spend 60 ms on collecting CPU jitter.
     getrandom::fill(&mut bytes).expect("every supported system has a random source");
-    bytes.iter().fold(String::new(), |mut text, byte| {
-        let _ = write!(text, "{byte:02x}");
-        text
-    })
+    hex::encode(bytes)
 }

@@ -1,10 +1,8 @@
-//! Random numbers from a seed, the same on every machine (SplitMix64, by Sebastiano Vigna).
-//!
-//! Not for secrets.
+//! A generator of [`protocol::random`] that tasks can share. Its numbers are not for secrets.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 
-const GAMMA: u64 = 0x9e37_79b9_7f4a_7c15;
+use protocol::random::{GAMMA, mix};
 
 /// A generator that tasks can share.
 #[derive(Debug)]
@@ -17,10 +15,7 @@ impl Random {
 
     /// The next number.
     pub fn number(&self) -> u64 {
-        let mut mixed = self.0.fetch_add(GAMMA, Ordering::Relaxed).wrapping_add(GAMMA);
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
+        mix(self.0.fetch_add(GAMMA, Ordering::Relaxed).wrapping_add(GAMMA))
     }
 
     /// A number below `bound`, which is not 0.

@@ -28,6 +28,7 @@ pub mod json;
 pub mod mutants;
 pub mod nearest;
 pub mod partitioning;
+pub mod random;
 pub mod record_frame;
 pub mod records;
 #[doc(hidden)]

@@ -9,25 +9,10 @@ pub fn nearest<T: AsRef<str> + Ord>(text: &str, names: impl Iterator<Item = T>) 
     let edits_max = 1 + text.len() / BYTES_PER_EDIT;
     names
         .filter(|name| name.as_ref().len().abs_diff(text.len()) <= edits_max)
-        .map(|name| (edits(text.as_bytes(), name.as_ref().as_bytes()), name))
+        .map(|name| (strsim::levenshtein(text, name.as_ref()), name))
         .filter(|(edits, _)| *edits <= edits_max)
         .min()
         .map(|(_, name)| name)
-}
-
-/// The edit distance of two texts, in bytes.
-fn edits(from: &[u8], to: &[u8]) -> usize {
-    let mut row: Vec<usize> = (0..=to.len()).collect();
-    for (position, left) in from.iter().enumerate() {
-        let mut diagonal = row[0];
-        row[0] = position + 1;
-        for (column, right) in to.iter().enumerate() {
-            let replaced = diagonal + usize::from(left != right);
-            diagonal = row[column + 1];
-            row[column + 1] = replaced.min(diagonal + 1).min(row[column] + 1);
-        }
-    }
-    row[to.len()]
 }
 
 #[cfg(test)]
@@ -54,8 +39,9 @@ mod tests {
 
     #[test]
     fn edits_are_additions_removals_and_replacements() {
-        assert_eq!(edits(b"", b"abc"), 3);
-        assert_eq!(edits(b"kitten", b"sitting"), 3);
-        assert_eq!(edits(b"same", b"same"), 0);
+        for text in ["topicss", "topis", "topixs"] {
+            assert_eq!(nearest(text, ["topics"].into_iter()), Some("topics"));
+        }
+        assert_eq!(nearest("kitten", ["sitting"].into_iter()), None);
     }
 }

@@ -41,6 +41,7 @@ use sender::Sender;
 use settings::Settings;
 use shared::Shared;
 
+pub use settings::{DEFAULT_BUFFER_MEMORY, DEFAULT_MAX_REQUEST_SIZE};
 pub use builder::{Acks, Compression, ProducerBuilder};
 pub use delivery::{Delivery, RecordMetadata};
 pub use metrics::{ProducerMetrics, TopicMetrics};

@@ -16,6 +16,11 @@ use crate::backoff::RetryBackoff;
 use crate::properties::{Properties, PropertyError, invalid};
 use crate::{Cluster, Error, Record};
 
+/// The default of `buffer.memory`, in bytes.
+pub const DEFAULT_BUFFER_MEMORY: usize = 32 << 20;
+/// The default of `max.request.size`, in bytes.
+pub const DEFAULT_MAX_REQUEST_SIZE: usize = 1 << 20;
+
 /// Kafka's default of `max.block.ms`.
 const BLOCK_MAX: Duration = Duration::from_secs(60);
 
@@ -69,12 +74,12 @@ impl Settings {
         let transactional_id = properties.get(TRANSACTIONAL_ID);
         let retry_count = properties.number("retries")?.unwrap_or(i32::MAX as u32);
         let in_flight_max = properties.number(IN_FLIGHT_MAX)?.unwrap_or(5).max(1);
-        let buffer_bytes = properties.number("buffer.memory")?.unwrap_or(32 << 20);
+        let buffer_bytes = properties.number("buffer.memory")?.unwrap_or(DEFAULT_BUFFER_MEMORY);
         let is_idempotent = is_idempotent(properties, acks, retry_count, in_flight_max)?;
         Ok(Self {
             rules: Rules {
                 batch_bytes,
-                request_bytes_max: properties.number("max.request.size")?.unwrap_or(1 << 20),
+                request_bytes_max: properties.number("max.request.size")?.unwrap_or(DEFAULT_MAX_REQUEST_SIZE),
                 compression: compression(properties)?,
                 linger,
                 delivery_timeout: delivery_timeout(properties, linger + request_timeout)?,

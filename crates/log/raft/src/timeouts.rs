@@ -19,10 +19,6 @@ pub struct Timeouts {
 /// The first of these waits is random up to there, as in Kafka before pre-votes.
 const BACK_OFF_MS: u64 = 200;
 
-/// A source of random numbers that its seed determines (SplitMix64).
-#[derive(Debug, Clone)]
-pub(crate) struct Random(u64);
-
 impl Timeouts {
     /// Kafka's defaults.
     pub const DEFAULT: Self =
@@ -53,21 +49,6 @@ impl Timeouts {
             _ if position >= count => self.election_backoff_max_ms,
             _ => self.election_backoff_max_ms >> (count - position).min(63),
         }
-    }
-}
-
-impl Random {
-    pub(crate) const fn from_seed(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    /// A number below `end`, or 0.
-    pub(crate) fn below(&mut self, end: u64) -> u64 {
-        self.0 = self.0.wrapping_add(0x9E37_79B9_7F4A_7C15);
-        let mut mixed = self.0;
-        mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xBF58_476D_1CE4_E5B9);
-        mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94D0_49BB_1331_11EB);
-        (mixed ^ (mixed >> 31)).checked_rem(end).unwrap_or(0)
     }
 }
 

@@ -49,8 +49,7 @@ fn samples() -> Vec<MetadataRecord> {
             let version: u8 = words.next().unwrap().parse().unwrap();
             let hex = words.nth(1).unwrap_or_default();
             let mut bytes = vec![1, *id, version];
-            let digits = (0..hex.len()).step_by(2);
-            bytes.extend(digits.map(|at| u8::from_str_radix(&hex[at..at + 2], 16).unwrap()));
+            bytes.extend(hex::decode(hex).unwrap());
             records.push(MetadataRecord::decode_frame(&bytes).unwrap().0);
         }
     }

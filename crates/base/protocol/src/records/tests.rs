@@ -36,9 +36,7 @@ const FIFTY_RECORDS: &str = "
     00000000000000010000000000000000003228000000046b31047631 0404683102610468320262";
 
 fn bytes(hex: &str) -> Vec<u8> {
-    let digits: Vec<_> = hex.bytes().filter(|digit| !digit.is_ascii_whitespace()).collect();
-    let pairs = digits.chunks(2).map(|pair| str::from_utf8(pair).unwrap());
-    pairs.map(|pair| u8::from_str_radix(pair, 16).unwrap()).collect()
+    hex::decode(String::from_iter(hex.split_whitespace())).unwrap()
 }
 
 fn batch_of(template: BatchTemplate, records: &[NewRecord<'_>]) -> Vec<u8> {

@@ -44,14 +44,11 @@ fn parse(message: &str, line: &str) -> Line {
     let mut words = line.split_whitespace();
     let mut word = || words.next().unwrap_or_default();
     let (version, case, digits) = (word(), word(), word());
-    let bytes = (0..digits.len()).step_by(2).map(|at| {
-        let byte = digits.get(at..at + 2).and_then(|byte| u8::from_str_radix(byte, 16).ok());
-        byte.unwrap_or_else(|| panic!("{message}: `{digits}` is not hexadecimal"))
-    });
+    let bytes = hex::decode(digits).unwrap_or_else(|error| panic!("{message}: `{digits}`: {error}"));
     Line {
         version: version.parse().unwrap_or_else(|_| panic!("{message}: version `{version}`")),
         case: case.to_owned(),
-        bytes: bytes.collect(),
+        bytes,
     }
 }
 

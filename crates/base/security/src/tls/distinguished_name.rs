@@ -2,7 +2,6 @@
 //! `super.users` contain this text, so it must match to the character. Chains and name
 //! constraints compare names in Java's canonical form instead.
 
-use std::fmt::Write;
 
 use unicode_normalization::UnicodeNormalization;
 use x509_parser::asn1_rs::Tag;
@@ -120,10 +119,7 @@ fn keyword(attribute: &AttributeTypeAndValue<'_>) -> Option<&'static str> {
 
 /// The encoded value after a `#`.
 fn hex(attribute: &AttributeTypeAndValue<'_>) -> String {
-    encode_value(attribute).iter().fold("#".to_owned(), |mut hex, byte| {
-        let _ = write!(hex, "{byte:02x}");
-        hex
-    })
+    format!("#{}", hex::encode(encode_value(attribute)))
 }
 
 /// The value, if it is a string.

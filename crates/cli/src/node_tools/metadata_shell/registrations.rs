@@ -96,10 +96,7 @@ pub(super) fn access_control_entry(entry: &AccessControlEntryRecord) -> String {
 
 /// Secrets are printed, as in Kafka's shell: the user can read the file anyway.
 pub(super) fn scram_credential(credential: &ScramCredential) -> String {
-    let hexadecimal = |secret: &Secret<Vec<u8>>| {
-        let digits = secret.reveal().iter().map(|byte| format!("{byte:02x}"));
-        digits.collect::<String>()
-    };
+    let hexadecimal = |secret: &Secret<Vec<u8>>| hex::encode(secret.reveal());
     format!(
         "ScramCredentialData(salt={}, storedKey={}, serverKey={}, iterations={})",
         hexadecimal(&credential.salt),

@@ -143,7 +143,7 @@ fn authority_params(key: &KeyPair) -> CertificateParams {
 /// Differs from cluster to cluster, so that one trust store can hold several authorities.
 fn authority_name(key: &KeyPair) -> String {
     let identifier = CertificateParams::default().key_identifier(key);
-    let digits: String = identifier.iter().take(6).map(|byte| format!("{byte:02x}")).collect();
+    let digits = hex::encode(&identifier[..6]);
     format!("Klamm CA {digits}")
 }
 

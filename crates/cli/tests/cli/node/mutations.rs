@@ -69,7 +69,5 @@ fn golden_requests() -> Vec<(i16, i16, Vec<u8>)> {
 }
 
 fn bytes_of(hexadecimal: &str) -> Vec<u8> {
-    let starts = (0..hexadecimal.len()).step_by(2);
-    let bytes = starts.map(|start| u8::from_str_radix(&hexadecimal[start..start + 2], 16));
-    bytes.map(Result::unwrap).collect()
+    hex::decode(hexadecimal).unwrap()
 }

@@ -15,6 +15,7 @@ mod requests;
 mod sole_voter;
 mod voter_changes;
 
+use protocol::random::SplitMix64;
 use protocol::ids::{LeaderEpoch, Offset};
 
 use self::recovery::Recovery;
@@ -27,7 +28,7 @@ use crate::messages::LeaderAndEpoch;
 use crate::replicas::Replicas;
 use crate::role::{Candidate, Follower, Following, Leader, Presence, Role, RoleState, Unattached};
 use crate::snapshot_decoder::SnapshotHeader;
-use crate::timeouts::{Random, Timeouts};
+use crate::timeouts::Timeouts;
 use crate::voter_history::VoterHistory;
 use crate::voters::{KraftVersion, Voter, VoterSet};
 
@@ -78,7 +79,7 @@ pub struct Raft {
     /// The shortest log for which this replica votes.
     candidate_offset_min: Offset,
     timeouts: Timeouts,
-    random: Random,
+    random: SplitMix64,
     election: ElectionState,
     role: RoleState,
     history: VoterHistory,
@@ -115,7 +116,7 @@ impl Raft {
             recovery: None,
             candidate_offset_min: Offset::ZERO,
             timeouts: replica.timeouts,
-            random: Random::from_seed(replica.seed),
+            random: SplitMix64::new(replica.seed),
             election,
             role: RoleState::Unattached { deadline_ms: u64::MAX },
             history: replica.history,

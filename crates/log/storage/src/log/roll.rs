@@ -9,6 +9,7 @@
 
 use std::sync::Arc;
 
+use protocol::random;
 use protocol::ids::Offset;
 use protocol::records::BatchHeader;
 
@@ -144,9 +145,6 @@ fn jitter_ms(seed: u64, base_offset: Offset, range_ms: i64) -> i64 {
     let Ok(range) = u64::try_from(range_ms) else {
         return 0;
     };
-    // The finalizer of SplitMix64, which spreads neighbouring offsets over all values.
-    let mut hash = seed ^ base_offset.0.cast_unsigned().wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    hash = (hash ^ hash >> 30).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-    hash = (hash ^ hash >> 27).wrapping_mul(0x94d0_49bb_1331_11eb);
-    (hash ^ hash >> 31).checked_rem(range).unwrap_or(0).cast_signed()
+    let hash = random::mix(seed ^ base_offset.0.cast_unsigned().wrapping_mul(random::GAMMA));
+    hash.checked_rem(range).unwrap_or(0).cast_signed()
 }

@@ -90,8 +90,7 @@ mod tests {
     use super::*;
 
     fn hex(secret: &Secret<Vec<u8>>) -> String {
-        let bytes = secret.reveal().iter();
-        bytes.map(|byte| format!("{byte:02x}")).collect()
+        hex::encode(secret.reveal())
     }
 
     /// The exchange of RFC 7677: user `user`, password `pencil`.

@@ -26,7 +26,7 @@ fn a_record_and_its_partition_are_kafkas() {
     let mut value = Writer::new();
     started.record(&name()).encode_frame(&mut value, 0).unwrap();
     assert_eq!(
-        value.buffer().iter().map(|byte| format!("{byte:02x}")).collect::<String>(),
+        hex::encode(value.buffer()),
         "01000002740123456789abcdeffedcba98765432110000000000000000000000000100000000000000020000\
          0000000000000000000000000000090000000100000000000000050000000000000007020000000000000000\
          000000000000000003000001000101"

@@ -156,10 +156,7 @@ impl Class {
                 let number = bytes.first_chunk().with_context(few)?;
                 Json::Integer(i64::from_be_bytes(*number))
             }
-            Self::Bytes => {
-                let digits = bytes.iter().map(|byte| format!("{byte:02x}"));
-                Json::Text(format!("0x{}", digits.collect::<String>()))
-            }
+            Self::Bytes => Json::Text(format!("0x{}", hex::encode(bytes))),
         }))
     }
 }

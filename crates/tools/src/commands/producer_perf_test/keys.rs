@@ -1,6 +1,6 @@
 //! The keys of the records.
 
-use super::payloads::Random;
+use protocol::random::SplitMix64;
 
 /// `--key-distribution`, with the number of keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -14,7 +14,7 @@ pub(super) enum Keys {
 
 impl Keys {
     /// The key of record `index`.
-    pub(super) fn key(self, index: u64, random: &mut Random) -> Option<Vec<u8>> {
+    pub(super) fn key(self, index: u64, random: &mut SplitMix64) -> Option<Vec<u8>> {
         let number = match self {
             Self::None => return None,
             Self::Range(count) => index % u64::from(count),
@@ -31,7 +31,7 @@ mod tests {
     #[test]
     fn keys_come_in_turn_or_at_random() {
         let keys = |keys: Keys, seed| -> Vec<Option<String>> {
-            let mut random = Random::of_seed(seed);
+            let mut random = SplitMix64::new(seed);
             let keys = (0..100).map(|index| keys.key(index, &mut random));
             keys.map(|key| key.map(|key| String::from_utf8(key).unwrap())).collect()
         };

@@ -16,6 +16,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Result, anyhow};
+use protocol::random::SplitMix64;
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
@@ -200,7 +201,7 @@ async fn send_all(
     let mut transaction_start_ms = None;
     let topic = Arc::<str>::from(plan.topic.as_str());
     // The keys are in another random order than the payloads.
-    let mut random = payloads::Random::of_seed(!plan.seed);
+    let mut random = SplitMix64::new(!plan.seed);
     for index in 0..plan.record_count {
         if *is_transactional && transaction_start_ms.is_none() {
             producer.begin_transaction()?;

@@ -4,6 +4,7 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
+use protocol::random::SplitMix64;
 use client::Properties;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
@@ -13,7 +14,7 @@ use crate::system;
 
 use super::CLIENT_ID;
 use super::keys::Keys;
-use super::payloads::{Payloads, Random};
+use super::payloads::Payloads;
 
 pub static TOOL: Subcommand = Subcommand {
     name: "",
@@ -260,7 +261,7 @@ fn payloads(values: &Values, plan: &Plan, out: &mut dyn Write) -> Result<Payload
         return Ok(payloads);
     }
     Ok(match plan.record_size_bytes {
-        Some(size_bytes) => Payloads::Letters { size_bytes, random: Random::of_seed(plan.seed) },
+        Some(size_bytes) => Payloads::Letters { size_bytes, random: SplitMix64::new(plan.seed) },
         None => Payloads::Numbers,
     })
 }

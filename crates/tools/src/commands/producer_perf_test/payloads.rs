@@ -5,6 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use anyhow::{Context, Result, bail};
+use protocol::random::SplitMix64;
 
 use crate::text_file;
 
@@ -12,16 +13,12 @@ use crate::text_file;
 #[derive(Debug)]
 pub(super) enum Payloads {
     /// Random letters, this many in each.
-    Letters { size_bytes: usize, random: Random },
+    Letters { size_bytes: usize, random: SplitMix64 },
     /// Lines of a file, in random order.
-    Lines { lines: Vec<Arc<[u8]>>, random: Random },
+    Lines { lines: Vec<Arc<[u8]>>, random: SplitMix64 },
     /// The number of the record.
     Numbers,
 }
-
-/// Pseudo-random numbers (SplitMix64), the same for each seed.
-#[derive(Debug)]
-pub(super) struct Random(u64);
 
 impl Payloads {
     /// The parts of a file between these delimiters; empty ones at the end are dropped.
@@ -43,14 +40,14 @@ impl Payloads {
         }
         let lines: Vec<Arc<[u8]>> = lines.into_iter().map(Arc::from).collect();
         let count = lines.len();
-        let random = Random::of_seed(seed);
+        let random = SplitMix64::new(seed);
         Ok((Self::Lines { lines, random }, count))
     }
 
     /// The value of record `index`.
     pub(super) fn next(&mut self, index: u64) -> Vec<u8> {
         match self {
-            Self::Letters { size_bytes, random } => random.letters(*size_bytes),
+            Self::Letters { size_bytes, random } => letters(random, *size_bytes),
             Self::Lines { lines, random } => {
                 let place = random.number() % lines.len() as u64;
                 lines[place as usize].to_vec()
@@ -60,28 +57,15 @@ impl Payloads {
     }
 }
 
-impl Random {
-    pub(super) const fn of_seed(seed: u64) -> Self {
-        Self(seed)
-    }
-
-    fn letters(&mut self, count: usize) -> Vec<u8> {
+fn letters(random: &mut SplitMix64, count: usize) -> Vec<u8> {
         let mut letters = Vec::with_capacity(count + 8);
         while letters.len() < count {
-            let bytes = self.number().to_le_bytes();
+            let bytes = random.number().to_le_bytes();
             letters.extend(bytes.map(|byte| b'A' + (u16::from(byte) * 26 / 256) as u8));
         }
         letters.truncate(count);
         letters
     }
-
-    pub(super) fn number(&mut self) -> u64 {
-        self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
-        let mixed = (self.0 ^ (self.0 >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);
-        let mixed = (mixed ^ (mixed >> 27)).wrapping_mul(0x94d0_49bb_1331_11eb);
-        mixed ^ (mixed >> 31)
-    }
-}
 
 #[cfg(test)]
 mod tests {
@@ -89,7 +73,7 @@ mod tests {
 
     #[test]
     fn letters_are_as_many_as_asked_for_and_all_there_are() {
-        let random = Random::of_seed(0);
+        let random = SplitMix64::new(0);
         let size_bytes = 1001;
         let mut payloads = Payloads::Letters { size_bytes, random };
         let first = payloads.next(0);

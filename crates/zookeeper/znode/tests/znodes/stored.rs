@@ -37,13 +37,11 @@ fn history() -> Fixture {
 }
 
 fn to_hex(records: impl IntoIterator<Item = Vec<u8>>) -> String {
-    let line = |record: Vec<u8>| String::from_iter(record.iter().map(|it| format!("{it:02x}")));
-    records.into_iter().map(|record| line(record) + "\n").collect()
+    records.into_iter().map(|record| hex::encode(record) + "\n").collect()
 }
 
 fn from_hex(text: &str) -> Vec<Vec<u8>> {
-    let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
-    text.lines().map(|line| line.as_bytes().chunks(2).map(byte).collect()).collect()
+    text.lines().map(|line| hex::decode(line).unwrap()).collect()
 }
 
 fn load(records: impl IntoIterator<Item = Vec<u8>>) -> Result<State, StateError> {

@@ -181,14 +181,5 @@ fn extensions(context: &LoginContext) -> Result<Extensions, SettingError> {
 }
 
 fn form_encoded(text: &str) -> String {
-    text.bytes().fold(String::new(), |mut encoded, byte| {
-        match byte {
-            b' ' => encoded.push('+'),
-            _ if byte.is_ascii_alphanumeric() || b"-_.*".contains(&byte) => {
-                encoded.push(byte.into());
-            }
-            _ => encoded += &format!("%{byte:02X}"),
-        }
-        encoded
-    })
+    form_urlencoded::byte_serialize(text.as_bytes()).collect()
 }

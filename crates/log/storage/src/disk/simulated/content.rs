@@ -13,7 +13,7 @@ use std::sync::{Arc, OnceLock, Weak};
 
 use super::super::{DiskErrorKind, SECTOR_BYTES};
 use super::pages::Pages;
-use super::random::SplitMix64;
+use protocol::random::SplitMix64;
 
 #[derive(Debug, Default, Clone)]
 pub(super) struct Content {

@@ -16,7 +16,6 @@ mod faults;
 mod file;
 mod halting;
 mod pages;
-mod random;
 mod state;
 mod tree;
 

@@ -16,7 +16,7 @@ use protocol::sync::lock;
 
 use super::super::{DiskError, DiskErrorKind};
 use super::faults::{Faults, Operation};
-use super::random::SplitMix64;
+use protocol::random::SplitMix64;
 use super::tree::{NodeId, Tree};
 
 /// State shared by the disk and everything opened on it.

@@ -17,7 +17,7 @@ use std::path::{Component, Path, PathBuf};
 use super::super::{DirectoryEntry, DiskErrorKind};
 use super::content::Content;
 use super::pages::PAGE_BYTES;
-use super::random::SplitMix64;
+use protocol::random::SplitMix64;
 
 /// Identifies a file or directory independently of its name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]

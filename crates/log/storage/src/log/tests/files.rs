@@ -9,9 +9,7 @@ use crate::disk::{OpenMode, RealDisk};
 use crate::log::MisplacedStart;
 
 fn hex(text: &str) -> Vec<u8> {
-    let digits: Vec<u8> = text.bytes().filter(|byte| !byte.is_ascii_whitespace()).collect();
-    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).unwrap(), 16).unwrap();
-    digits.chunks(2).map(byte).collect()
+    hex::decode(String::from_iter(text.split_whitespace())).unwrap()
 }
 
 /// A partition written by Apache Kafka 4.3.1: a committed transaction, an aborted one, and one that

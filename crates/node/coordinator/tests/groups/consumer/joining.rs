@@ -46,10 +46,7 @@ fn the_first_member_gets_all_partitions_at_once() {
 fn records_are_written_as_kafka_writes_them() {
     let mut harness = harness_with(1);
     Consumer::new("a").beat(&mut harness);
-    let hexadecimal = |bytes: &[u8]| {
-        let digits = bytes.iter().map(|byte| format!("{byte:02x}"));
-        digits.collect::<String>()
-    };
+    let hexadecimal = |bytes: &[u8]| hex::encode(bytes);
     let written = harness.log.iter().map(|record| {
         let value = record.value.as_deref().unwrap_or(&[]);
         format!("{} {}", hexadecimal(&record.key), hexadecimal(value))
