@@ -136,10 +136,8 @@ pub(crate) fn by_topic<'a, P, T>(
     partition: impl Fn(&'a TopicPartition) -> P,
     topic: impl Fn(&'a str, Vec<P>) -> T,
 ) -> Vec<T> {
-    let mut topics = BTreeMap::<&str, Vec<P>>::new();
-    for each in partitions {
-        topics.entry(&each.topic).or_default().push(partition(each));
-    }
+    let entries = partitions.into_iter().map(|each| (each.topic.as_str(), partition(each)));
+    let topics = protocol::topic::by_topic(entries);
     topics.into_iter().map(|(name, partitions)| topic(name, partitions)).collect()
 }
 

@@ -4,6 +4,8 @@
 //!
 //! Invariant: a [`TopicName`] is safe as a part of a path and contains no white space.
 
+use crate::Uuid;
+use std::collections::BTreeMap;
 use std::fmt;
 use std::str::FromStr;
 use std::sync::Arc;
@@ -22,6 +24,29 @@ pub struct TopicPartition {
     pub topic: TopicName,
     /// The partition's index, from 0 on.
     pub partition: i32,
+}
+
+/// One partition of a topic, by id.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
+pub struct TopicIdPartition {
+    /// The topic; never zero.
+    pub topic_id: Uuid,
+    /// The partition's index in it, from 0 on.
+    pub partition: i32,
+}
+
+/// One partition by the name of its topic, as a request or a record has it. Unlike the name in a
+/// [`TopicPartition`], this name may be invalid.
+pub type NamedPartition = (Arc<str>, i32);
+
+/// Groups the entries of partitions by their topic's name or id, as messages and records list them.
+/// The entries of each topic keep their order.
+pub fn by_topic<T: Ord, E>(entries: impl IntoIterator<Item = (T, E)>) -> BTreeMap<T, Vec<E>> {
+    let mut topics: BTreeMap<T, Vec<E>> = BTreeMap::new();
+    for (topic, entry) in entries {
+        topics.entry(topic).or_default().push(entry);
+    }
+    topics
 }
 
 /// Reasons why a text is not a topic name.

@@ -41,12 +41,12 @@ use sender::Sender;
 use settings::Settings;
 use shared::Shared;
 
-pub use settings::{DEFAULT_BUFFER_MEMORY, DEFAULT_MAX_REQUEST_SIZE};
 pub use builder::{Acks, Compression, ProducerBuilder};
 pub use delivery::{Delivery, RecordMetadata};
 pub use metrics::{ProducerMetrics, TopicMetrics};
 pub use protocol::partitioning::key_partition;
 pub use settings::block_max;
+pub use settings::{DEFAULT_BUFFER_MEMORY, DEFAULT_MAX_REQUEST_SIZE};
 
 /// Sends records to a cluster. Clones share batches, connections and the transaction, and can be
 /// used from several tasks.

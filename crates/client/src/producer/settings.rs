@@ -79,7 +79,9 @@ impl Settings {
         Ok(Self {
             rules: Rules {
                 batch_bytes,
-                request_bytes_max: properties.number("max.request.size")?.unwrap_or(DEFAULT_MAX_REQUEST_SIZE),
+                request_bytes_max: properties
+                    .number("max.request.size")?
+                    .unwrap_or(DEFAULT_MAX_REQUEST_SIZE),
                 compression: compression(properties)?,
                 linger,
                 delivery_timeout: delivery_timeout(properties, linger + request_timeout)?,

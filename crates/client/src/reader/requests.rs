@@ -2,6 +2,7 @@
 //!
 //! Not the job of this module: when a request is sent, and retries.
 
+use protocol::topic::by_topic;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
@@ -83,12 +84,17 @@ impl Sender {
     }
 
     async fn list_offsets(&self, Request { node, parts, .. }: &Request) -> Result<Response> {
-        let topics = by_topic(parts, |part| ListOffsetsPartition {
-            partition_index: part.partition.partition,
-            current_leader_epoch: part.leader_epoch,
-            timestamp: self.timestamp_of(part.start),
-            ..ListOffsetsPartition::default()
-        });
+        let topics = by_topic(parts.iter().map(|part| {
+            (
+                &*part.topic,
+                ListOffsetsPartition {
+                    partition_index: part.partition.partition,
+                    current_leader_epoch: part.leader_epoch,
+                    timestamp: self.timestamp_of(part.start),
+                    ..ListOffsetsPartition::default()
+                },
+            )
+        }));
         let topics = topics
             .into_iter()
             .map(|(name, partitions)| ListOffsetsTopic { name: name.into(), partitions });
@@ -112,11 +118,16 @@ impl Sender {
     }
 
     async fn end_of_epochs(&self, Request { node, parts, .. }: &Request) -> Result<Response> {
-        let topics = by_topic(parts, |part| OffsetForLeaderPartition {
-            partition: part.partition.partition,
-            current_leader_epoch: part.leader_epoch,
-            leader_epoch: position_of(part).leader_epoch,
-        });
+        let topics = by_topic(parts.iter().map(|part| {
+            (
+                &*part.topic,
+                OffsetForLeaderPartition {
+                    partition: part.partition.partition,
+                    current_leader_epoch: part.leader_epoch,
+                    leader_epoch: position_of(part).leader_epoch,
+                },
+            )
+        }));
         let topics = topics
             .into_iter()
             .map(|(name, partitions)| OffsetForLeaderTopic { topic: name.into(), partitions });
@@ -207,13 +218,4 @@ fn insert(
     if response.len() < requested.len() {
         response.insert(TopicPartition::new(topic, index), part);
     }
-}
-
-/// Groups consecutive partitions by topic.
-fn by_topic<T>(
-    parts: &[RequestPart],
-    partition: impl Fn(&RequestPart) -> T,
-) -> Vec<(&str, Vec<T>)> {
-    let topics = parts.chunk_by(|one, next| one.topic == next.topic);
-    topics.map(|parts| (&*parts[0].topic, parts.iter().map(&partition).collect())).collect()
 }

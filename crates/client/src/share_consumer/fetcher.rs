@@ -3,6 +3,7 @@
 //! It never backs off itself. A partition that fails leaves the session, and the member routes it
 //! again after a backoff.
 
+use protocol::topic::by_topic;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
@@ -176,14 +177,21 @@ impl Fetcher {
         for id in added {
             ranges.entry(*id).or_default();
         }
-        let topics = by_topic(ranges, |partition_index, ranges| fetch::FetchPartition {
-            partition_index,
-            acknowledgement_batches: Vec::from_iter(ranges.into_iter().map(|it| {
-                let (first_offset, last_offset, acknowledge_types) = (it.0, it.1, vec![it.2]);
-                fetch::AcknowledgementBatch { first_offset, last_offset, acknowledge_types }
-            })),
-        });
-        let forgotten = by_topic(forgotten.iter().map(|id| (*id, ())), |index, ()| index);
+        let topics = by_topic(ranges.into_iter().map(|((topic_id, partition_index), ranges)| {
+            (
+                topic_id,
+                fetch::FetchPartition {
+                    partition_index,
+                    acknowledgement_batches: Vec::from_iter(ranges.into_iter().map(|it| {
+                        let (first_offset, last_offset, acknowledge_types) =
+                            (it.0, it.1, vec![it.2]);
+                        fetch::AcknowledgementBatch { first_offset, last_offset, acknowledge_types }
+                    })),
+                },
+            )
+        }))
+        .into_iter();
+        let forgotten = by_topic(forgotten.iter().copied()).into_iter();
         ShareFetchRequest {
             group_id: Some(settings.group_id.as_str().into()),
             member_id: Some(self.shared.member_id.as_str().into()),
@@ -206,14 +214,18 @@ impl Fetcher {
     }
 
     fn acknowledge_request(&self, request: &Request) -> ShareAcknowledgeRequest<'_> {
-        let topics = by_topic(request.ranges(), |partition_index, ranges| {
+        let entries = request.ranges().into_iter().map(|((topic_id, partition_index), ranges)| {
             let batches = ranges.into_iter().map(|(first_offset, last_offset, kind)| {
                 let acknowledge_types = vec![kind];
                 acknowledge::AcknowledgementBatch { first_offset, last_offset, acknowledge_types }
             });
             let acknowledgement_batches = batches.collect();
-            acknowledge::AcknowledgePartition { partition_index, acknowledgement_batches }
+            (
+                topic_id,
+                acknowledge::AcknowledgePartition { partition_index, acknowledgement_batches },
+            )
         });
+        let topics = by_topic(entries).into_iter();
         let topics = topics
             .map(|(topic_id, partitions)| acknowledge::AcknowledgeTopic { topic_id, partitions });
         ShareAcknowledgeRequest {
@@ -357,18 +369,6 @@ async fn send_acknowledge(
     });
     let lock_duration = duration(response.acquisition_lock_timeout_ms);
     Ok(Acknowledged { errors: errors.collect(), lock_duration })
-}
-
-/// Groups partitions by their topics, with the element that `element` makes for each.
-fn by_topic<T, P>(
-    partitions: impl IntoIterator<Item = (PartitionId, T)>,
-    element: impl Fn(i32, T) -> P,
-) -> impl Iterator<Item = (Uuid, Vec<P>)> {
-    let mut topics = BTreeMap::<Uuid, Vec<P>>::new();
-    for ((topic_id, index), value) in partitions {
-        topics.entry(topic_id).or_default().push(element(index, value));
-    }
-    topics.into_iter()
 }
 
 pub(super) fn duration(milliseconds: i32) -> Duration {

@@ -6,7 +6,9 @@ use client::probe::{Probe, join_all};
 use client::{Address, Error, ErrorCode, TopicPartition};
 use inspection::SILENCE;
 use inspection::quorum::QuorumState;
-use inspection::{Collected, LogDir, Snapshot, Topology, by_topic, collected, describe_log_dirs};
+use inspection::{
+    Collected, LogDir, Snapshot, Topology, collected, describe_log_dirs, indexes_by_topic,
+};
 use protocol::generated::ListOffsetsRequest;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use tokio::time::{Instant, timeout};
@@ -179,7 +181,7 @@ async fn led_offsets(
     address: &Address,
 ) -> Result<Vec<(TopicPartition, Offsets)>> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
-    let led = by_topic(led.map(|(partition, _)| partition));
+    let led = indexes_by_topic(led.map(|(partition, _)| partition));
     Offsets::list(clients, address, &led).await
 }
 

@@ -7,7 +7,7 @@ use client::admin::{ConsumerGroupDescription, GroupListing, GroupType};
 use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use inspection::{Topology, by_topic};
+use inspection::{Topology, indexes_by_topic};
 use protocol::sync::lock;
 use protocol::topic_names::CONSUMER_OFFSETS;
 
@@ -86,7 +86,7 @@ pub(super) async fn offsets(
     }
     let (mut requests, mut offsets) = (Vec::new(), BTreeMap::new());
     for (id, address) in topology.unfenced() {
-        if let Some(topics) = led.remove(&Some(id)).map(by_topic) {
+        if let Some(topics) = led.remove(&Some(id)).map(indexes_by_topic) {
             requests.push(async move { (id, Offsets::list(clients, address, &topics).await) });
         }
     }

@@ -54,6 +54,7 @@ pub use channel::ControllerChannel;
 pub use channel::remote::{RemoteController, describe_quorum_request};
 
 use broker_watch::{BrokerWatch, DeadBrokers};
+use channel::queue::CallQueue;
 use config::{AdvertisedListener, BrokerConfig};
 use context::authorisation::Authorizer;
 use context::environment::Environment;
@@ -64,7 +65,6 @@ use context::telemetry::ControllerMetrics;
 use metadata::VersionedRecord;
 use metadata::controller::SessionRules;
 use protocol::Uuid;
-use channel::queue::CallQueue;
 use quorum::Quorum;
 use std::sync::Arc;
 use tokio::sync::{oneshot, watch};

@@ -8,9 +8,9 @@
 use super::activation::activate;
 use super::active::WriteError;
 use super::commits::refuse;
-use crate::channel::queue::CallQueue;
 use super::serving::Serving;
 use super::{ControllerParts, Events};
+use crate::channel::queue::CallQueue;
 use protocol::ErrorCode;
 use tokio::select;
 use tokio::sync::watch;

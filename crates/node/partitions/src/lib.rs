@@ -49,32 +49,32 @@ use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
 pub use partition::append::{Ack, PendingAck, ProduceAppend, ProduceFailure};
-pub use table::apply::AppliedReplicas;
 pub use partition::assign::ElectedReplica;
-pub(crate) use upkeep::compaction::Compaction;
-pub use upkeep::compaction::Throttle;
 pub(crate) use partition::following::FollowerStep;
-pub use upkeep::gauges::CompactionGauges;
 pub(crate) use partition::isr_changes::IsrChange;
 pub use partition::local_partition::LocalPartition;
-pub use table::log_reports::LogReporter;
-pub(crate) use partition::shared::mailbox::Mailbox;
-pub use upkeep::moves::start_mover;
 pub use partition::offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub use partition::produce_window::Room;
 pub use partition::read::{Found, PartitionRead, ReadLimits};
-pub use upkeep::scrubbing::{has_record, other_replicas, start_scrubbing};
 pub(crate) use partition::shared::IsrProposal;
+pub(crate) use partition::shared::mailbox::Mailbox;
 pub use partition::shared::{PartitionParts, PartitionSettings};
 pub use partition::tiering::{Download, RemoteRead, RemoteTier, Unavailable, until_available};
-pub use upkeep::schedule::{UpkeepSettings, start_upkeep};
 pub use partition::wait::{PartitionFetch, RecordsListener, RecordsWait};
+pub use table::apply::AppliedReplicas;
+pub use table::log_reports::LogReporter;
+pub(crate) use upkeep::compaction::Compaction;
+pub use upkeep::compaction::Throttle;
+pub use upkeep::gauges::CompactionGauges;
+pub use upkeep::moves::start_mover;
+pub use upkeep::schedule::{UpkeepSettings, start_upkeep};
+pub use upkeep::scrubbing::{has_record, other_replicas, start_scrubbing};
 
 use context::read_mostly::{ReadGuard, ReadMostly, WriteGuard};
 use context::signal::Signal;
-use table::log_changes::LogChanges;
 use partition::shared::PartitionsShared;
 use table::hosted::{Failure, Hosted, Table};
+use table::log_changes::LogChanges;
 
 /// All partitions of this node.
 pub struct Partitions {
@@ -102,11 +102,13 @@ impl Partitions {
             let deadlines = upkeep::deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
             let mut tasks = vec![tokio::spawn(deadlines).abort_handle()];
             for (index, directory) in shared.parts.logs.directories().iter().enumerate() {
-                let watch = upkeep::stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));
+                let watch =
+                    upkeep::stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));
                 tasks.push(shared.parts.environment.control.spawn(watch).abort_handle());
                 let watch = watch_directory(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
-                let watch = table::candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
+                let watch =
+                    table::candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
                 tasks.push(tokio::spawn(watch).abort_handle());
             }
             for queue in log_changes.queues() {

@@ -13,9 +13,9 @@ use protocol::sync::lock;
 use tier::{Layout, PartitionName, foreign_segment};
 use tracing::warn;
 
-use super::status::label;
 use super::gauges::Operation;
 use super::status::CHECK;
+use super::status::label;
 use super::{RemoteLog, TierError};
 use context::findings::Finding;
 

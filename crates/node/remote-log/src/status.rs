@@ -277,7 +277,8 @@ impl RemoteLog {
         since_ms: &mut Option<u64>,
     ) -> Option<Finding> {
         let loading = partitions.iter().filter(|it| self.topic.with(it, |_| ()).is_err());
-        let (partitions, now_ms) = (Vec::from_iter(loading.map(|it| label(&name_of(it)))), self.now_ms());
+        let (partitions, now_ms) =
+            (Vec::from_iter(loading.map(|it| label(&name_of(it)))), self.now_ms());
         *since_ms = since_ms.or(Some(now_ms)).filter(|_| !partitions.is_empty());
         (now_ms >= (*since_ms)? + LOADING_MS_MAX).then(|| Finding {
             check: CHECK,

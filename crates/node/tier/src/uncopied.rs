@@ -39,7 +39,11 @@ pub enum Holder {
 impl RemotePartition {
     /// The offsets between the end of remote storage and the first local record, if there are any.
     /// `not_local` reaches from the log start offset to the local log start offset.
-    pub fn uncopied_gap(&self, lineage: &Lineage, not_local: Range<Offset>) -> Option<Range<Offset>> {
+    pub fn uncopied_gap(
+        &self,
+        lineage: &Lineage,
+        not_local: Range<Offset>,
+    ) -> Option<Range<Offset>> {
         let Range { start: log_start, end } = not_local;
         let chain = |offset| self.chain(lineage, offset);
         if end <= log_start || chain(end.plus(-1)).next().is_some() {

@@ -13,6 +13,7 @@ use context::random::Random;
 use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
 use protocol::generated::{ConsumerGroupHeartbeatRequest, OffsetCommitRequest};
+use protocol::topic::by_topic;
 use std::collections::{BTreeMap, BTreeSet};
 
 const JOINS: i32 = 0;
@@ -131,7 +132,8 @@ impl ConsumerMember {
             instance_id: instance.as_deref().map(Into::into),
             rebalance_timeout_ms: if is_full { SESSION_TIMEOUT_MS } else { -1 },
             subscribed_topic_names: is_full.then(|| vec![TOPIC.into()]),
-            topic_partitions: (self.told.as_ref() != Some(&owned)).then(|| by_topic(&owned)),
+            topic_partitions: (self.told.as_ref() != Some(&owned))
+                .then(|| topic_partitions(&owned)),
             ..ConsumerGroupHeartbeatRequest::default()
         };
         let sent_ms = self.parts.run_ms();
@@ -218,11 +220,7 @@ impl ConsumerMember {
     }
 }
 
-fn by_topic(partitions: &BTreeSet<PartitionId>) -> Vec<TopicPartitions> {
-    let mut topics: BTreeMap<_, Vec<i32>> = BTreeMap::new();
-    for (topic_id, partition) in partitions {
-        topics.entry(*topic_id).or_default().push(*partition);
-    }
-    let topics = topics.into_iter();
+fn topic_partitions(partitions: &BTreeSet<PartitionId>) -> Vec<TopicPartitions> {
+    let topics = by_topic(partitions.iter().copied()).into_iter();
     topics.map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions }).collect()
 }

@@ -44,7 +44,8 @@ fn parse(message: &str, line: &str) -> Line {
     let mut words = line.split_whitespace();
     let mut word = || words.next().unwrap_or_default();
     let (version, case, digits) = (word(), word(), word());
-    let bytes = hex::decode(digits).unwrap_or_else(|error| panic!("{message}: `{digits}`: {error}"));
+    let bytes =
+        hex::decode(digits).unwrap_or_else(|error| panic!("{message}: `{digits}`: {error}"));
     Line {
         version: version.parse().unwrap_or_else(|_| panic!("{message}: version `{version}`")),
         case: case.to_owned(),

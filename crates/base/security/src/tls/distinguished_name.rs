@@ -2,7 +2,6 @@
 //! `super.users` contain this text, so it must match to the character. Chains and name
 //! constraints compare names in Java's canonical form instead.
 
-
 use unicode_normalization::UnicodeNormalization;
 use x509_parser::asn1_rs::Tag;
 use x509_parser::oid_registry::OID_X509_COMMON_NAME;

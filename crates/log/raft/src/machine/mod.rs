@@ -15,8 +15,8 @@ mod requests;
 mod sole_voter;
 mod voter_changes;
 
-use protocol::random::SplitMix64;
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::random::SplitMix64;
 
 use self::recovery::Recovery;
 use crate::batch::{BatchContent, ControlRecord, LogBatch};

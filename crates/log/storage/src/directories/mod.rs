@@ -61,7 +61,8 @@ pub use format::{FormatError, NodeIdentity, create_directory, format, read_meta_
 pub use inventory::Inventory;
 pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedEpochs};
 pub use moves::{MoveError, Orphan};
-pub use partition::{PartitionLog, PlacedLog, TopicIdPartition};
+pub use partition::{PartitionLog, PlacedLog};
+pub use protocol::topic::TopicIdPartition;
 pub use room::room_bytes;
 pub use survey::{REMOTE_CACHE_NAME, REMOTE_SNAPSHOT_NAME, Survey};
 pub use upkeep::Upkeep;

@@ -2,6 +2,7 @@
 //!
 //! Inside, a partition goes by topic id and index (KIP-516); its name is for files and the edge.
 
+use protocol::topic::TopicIdPartition;
 use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
@@ -14,15 +15,6 @@ use protocol::sync::lock;
 use super::LogDirectory;
 use crate::log::Log;
 use crate::names::TopicPartition;
-
-/// One partition of a topic, by id.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct TopicIdPartition {
-    /// The topic; never zero.
-    pub topic_id: Uuid,
-    /// The partition's index in it, from 0 on.
-    pub partition: i32,
-}
 
 /// The log of a partition with what its directory says of it.
 #[derive(Debug)]

@@ -9,8 +9,8 @@
 
 use std::sync::Arc;
 
-use protocol::random;
 use protocol::ids::Offset;
+use protocol::random;
 use protocol::records::BatchHeader;
 
 use super::state::State;

@@ -16,6 +16,7 @@
 #[path = "28_txn_offset_commit/tests.rs"]
 mod tests;
 
+use protocol::topic::NamedPartition;
 use std::sync::Arc;
 
 use coordinator::transactions::Producer;
@@ -41,7 +42,7 @@ use super::transactional::check_connection;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
-use coordination::producers::verification::{NamedPartition, Question, TransactionSupport};
+use coordination::producers::verification::{Question, TransactionSupport};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 const FIRST_THAT_KNOWS_LOADING: i16 = 2;

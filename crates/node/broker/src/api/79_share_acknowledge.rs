@@ -3,6 +3,7 @@
 //! - READ on the group and on each topic.
 //! - The response waits until the acknowledgements are stored.
 
+use protocol::topic::by_topic;
 use std::sync::Arc;
 
 use net::server::Handled;
@@ -16,7 +17,7 @@ use storage::directories::TopicIdPartition;
 
 use super::leader_hints::LeaderHints;
 use super::share_groups::{check_member, settings_of};
-use super::share_sessions::{Acknowledgements, Resolver, by_topic, leader_hint};
+use super::share_sessions::{Acknowledgements, Resolver, leader_hint};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
 use coordination::shares::{AcknowledgeFailure, FINAL_EPOCH, INITIAL_EPOCH, Session};
@@ -47,9 +48,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         let results = acknowledged.await;
         let published = broker.metadata.current();
         let mut hints = LeaderHints::new(&published.image, context.connection.listener.as_str());
-        let entries =
-            results.into_iter().map(|(id, failure)| (id, entry_of(id, failure, &mut hints)));
+        let entries = results
+            .into_iter()
+            .map(|(id, failure)| (id.topic_id, entry_of(id, failure, &mut hints)));
         let topics = by_topic(entries)
+            .into_iter()
             .map(|(topic_id, partitions)| ShareAcknowledgeTopicResponse { topic_id, partitions });
         let responses = topics.collect();
         let nodes = hints.into_nodes().map(|node| NodeEndpoint {

@@ -114,14 +114,3 @@ pub(super) fn leader_hint(
 pub(super) const fn is_led_elsewhere(error_code: ErrorCode) -> bool {
     matches!(error_code, ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
 }
-
-/// Groups the entries of partitions by their topics.
-pub(super) fn by_topic<T>(
-    entries: impl IntoIterator<Item = (TopicIdPartition, T)>,
-) -> impl Iterator<Item = (Uuid, Vec<T>)> {
-    let mut topics: BTreeMap<Uuid, Vec<T>> = BTreeMap::new();
-    for (id, entry) in entries {
-        topics.entry(id.topic_id).or_default().push(entry);
-    }
-    topics.into_iter()
-}

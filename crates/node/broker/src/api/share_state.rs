@@ -6,6 +6,7 @@
 //!   order. Of other entries, the last counts. The partition has one result, which is an error if
 //!   any entry has failed.
 
+use protocol::topic::by_topic;
 use std::collections::BTreeMap;
 
 use coordinator::GroupId;
@@ -15,7 +16,6 @@ use protocol::wire::Message;
 use protocol::{ErrorCode, Uuid};
 use storage::directories::TopicIdPartition;
 
-use super::share_sessions::by_topic;
 use crate::api::{Call, answer, later};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -70,10 +70,12 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
         results.sort_by_key(|(id, result)| (*id, result.is_ok()));
         results.dedup_by_key(|(id, _)| *id);
         let entries = results.into_iter().map(|(id, result)| match result {
-            Ok(state) => (id, entry(id.partition, ErrorCode::NONE, &state)),
-            Err(error_code) => (id, entry(id.partition, error_code, &ShareState::default())),
+            Ok(state) => (id.topic_id, entry(id.partition, ErrorCode::NONE, &state)),
+            Err(error_code) => {
+                (id.topic_id, entry(id.partition, error_code, &ShareState::default()))
+            }
         });
-        answer(&context, &response(by_topic(entries).collect()), throttle)
+        answer(&context, &response(by_topic(entries).into_iter().collect()), throttle)
     })
 }
 

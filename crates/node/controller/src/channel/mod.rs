@@ -13,8 +13,6 @@ pub(crate) mod queue;
 pub(crate) mod remote;
 
 use crate::commits::Answered;
-use queue::CallSender;
-use remote::RemoteController;
 use context::clock::Clock;
 use net::request_connection::ResponseBytes;
 use net::request_context::{Principal, RequestContext};
@@ -24,6 +22,8 @@ use protocol::generated::{EnvelopeRequest, EnvelopeResponse, RequestHeader, Resp
 use protocol::ids::Offset;
 use protocol::wire::{EncodeError, Message, Reader, Writer};
 use protocol::{ApiKey, Backoff, ErrorCode, mutant};
+use queue::CallSender;
+use remote::RemoteController;
 use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;

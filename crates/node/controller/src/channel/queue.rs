@@ -4,8 +4,8 @@
 //! burst of admin requests delays neither a broker's session nor an ISR change. Calls of the same
 //! priority keep their order.
 
-use super::{Call, Origin};
 use super::remote::requested;
+use super::{Call, Origin};
 use protocol::ApiKey;
 use tokio::select;
 use tokio::sync::mpsc;

@@ -7,7 +7,7 @@ use imbl::OrdMap;
 use protocol::Uuid;
 use twox_hash::XxHash3_64;
 
-use crate::groups::topic_partition::TopicPartition;
+use crate::groups::topic_partition::TopicIdPartition;
 use crate::names::TopicName;
 
 /// The version of the hashed fields of a topic.
@@ -29,9 +29,9 @@ pub struct Topics {
 }
 
 impl Topic {
-    pub(crate) fn partitions(self) -> impl Iterator<Item = TopicPartition> {
+    pub(crate) fn partitions(self) -> impl Iterator<Item = TopicIdPartition> {
         (0..self.partition_count)
-            .map(move |partition| TopicPartition { topic_id: self.id, partition })
+            .map(move |partition| TopicIdPartition { topic_id: self.id, partition })
     }
 }
 

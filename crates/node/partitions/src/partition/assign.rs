@@ -13,15 +13,15 @@ use protocol::ids::LeaderEpoch;
 use replica::{Context, InvalidAssignment, LastCaughtUp, OfflineReason};
 use tokio::sync::RwLockReadGuard;
 
-use protocol::topic::{InvalidTopicName, TopicPartition};
-use protocol::ids::LeaderEpoch;
-use replica::InvalidAssignment;
-use storage::directories::{CreateError, DeleteError, TopicIdPartition};
-use storage::log::LogError;
 use super::local_partition::{LocalPartition, State};
 use super::log_effects::LogEffect;
 use super::shared::disk_activity::DiskOperation;
 use crate::replica_metadata::assignment_of;
+use protocol::ids::LeaderEpoch;
+use protocol::topic::{InvalidTopicName, TopicPartition};
+use replica::InvalidAssignment;
+use storage::directories::{CreateError, DeleteError, TopicIdPartition};
+use storage::log::LogError;
 
 /// The longest time that a request waits for the fsync of a follower's log. The other partitions of
 /// the request wait too.

@@ -8,10 +8,9 @@
 //!
 //! Not the job of this module: flushes without a waiting caller (`upkeep`).
 
-use storage::log::LogError;
-use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
+use storage::log::LogError;
 
 use protocol::ids::Offset;
 use storage::directories::TopicIdPartition;
@@ -30,7 +29,11 @@ pub(crate) struct AwaitedFlush {
 
 impl AwaitedFlush {
     /// Flushes, and tells the partition's core, which wakes who waits.
-    pub(super) async fn carry_out(self, partition: &LocalPartition, report: impl FnOnce(&LogError)) {
+    pub(crate) async fn carry_out(
+        self,
+        partition: &LocalPartition,
+        report: impl FnOnce(&LogError),
+    ) {
         let now_ms = partition.shared.wall_ms();
         let operation = partition.disk_activity().begin_operation();
         let flushed = partition.log().flush_unless_durable(self.up_to, now_ms).await;

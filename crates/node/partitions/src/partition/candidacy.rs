@@ -5,9 +5,7 @@
 //! logs at a start (`reconciliation`).
 
 use replica::LogIntegrity;
-use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
 
 use metadata::image::{DIRECTORY_LOST, MetadataImage, PartitionRegistration};
 use protocol::Uuid;
@@ -17,7 +15,7 @@ use replica::{
     Candidacy, CandidacyContext, CandidacyEffect, OfflineReason, RegisteredDirectory,
     ReplicaRegistration,
 };
-use storage::directories::{LogDirectory, TopicIdPartition};
+use storage::directories::TopicIdPartition;
 use tracing::warn;
 
 use super::shared::PartitionsShared;
@@ -42,7 +40,7 @@ impl LocalPartition {
 
     /// Called when a segment has nothing left to repair. Lets readers pass it, and a replica that
     /// has abdicated because of corrupt records replicate and lead again.
-    pub(super) fn on_repaired(&self, segment: Offset) {
+    pub(crate) fn on_repaired(&self, segment: Offset) {
         self.log().accept_gap_after(segment);
         if self.lock().candidacy.on_repaired() {
             self.review_candidacy();
@@ -51,7 +49,7 @@ impl LocalPartition {
     }
 
     /// Updates the controller and the fetchers after the disk became full or has space again.
-    pub(super) fn on_space_changed(&self) {
+    pub(crate) fn on_space_changed(&self) {
         self.review_candidacy();
         self.tell_fetchers();
     }
@@ -72,7 +70,7 @@ impl LocalPartition {
     }
 
     /// Reports the replica's directory, or that it is lost, unless the controller knows.
-    pub(super) fn review_candidacy(&self) {
+    pub(crate) fn review_candidacy(&self) {
         if let Some(registration) = self.registration() {
             self.with_candidacy(&registration, Candidacy::review);
         }
@@ -83,7 +81,7 @@ impl LocalPartition {
         self.registration_in(&self.shared.latest.image())
     }
 
-    pub(super) fn registration_in(&self, image: &MetadataImage) -> Option<ReplicaRegistration> {
+    pub(crate) fn registration_in(&self, image: &MetadataImage) -> Option<ReplicaRegistration> {
         let id = self.id();
         let partition = image.topics().partition(id.topic_id, id.partition)?;
         let is_assigned = partition.replicas.contains(&self.shared.parts.settings.local.0);
@@ -91,7 +89,7 @@ impl LocalPartition {
             .then(|| self.shared.replica_registration(image, partition, &self.directory_ids()))
     }
 
-    pub(super) fn is_log_empty(&self) -> bool {
+    pub(crate) fn is_log_empty(&self) -> bool {
         self.log().log_end_offset() == Offset::ZERO
     }
 
@@ -151,7 +149,7 @@ impl LocalPartition {
 
 impl PartitionsShared {
     /// This broker's replica of a partition, whose log is in one of the `current` directories.
-    pub(super) fn replica_registration(
+    pub(crate) fn replica_registration(
         &self,
         image: &MetadataImage,
         partition: &PartitionRegistration,

@@ -1,16 +1,16 @@
 //! Describes the log of a partition without a leader. `table::log_reports` sends the description.
 
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
+use context::metadata_cache::Published;
+use controller::ControllerChannel;
 use metadata::image::NO_LEADER;
 use protocol::generated::AssignReplicasToDirsRequest;
 use protocol::generated::assign_replicas_to_dirs_request::LogReport;
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
 use tokio::select;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
-use context::metadata_cache::Published;
-use controller::ControllerChannel;
 
 use super::LocalPartition;
 use crate::replica_metadata::log_report;

@@ -1,19 +1,19 @@
 //! The effect of a hanging disk on one partition.
 
+use context::findings::Finding;
+use context::signal::Signal;
+use net::sharded::Sharded;
 use protocol::ids::LeaderEpoch;
+use protocol::sync::lock;
+use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
-use net::sharded::Sharded;
-use protocol::sync::lock;
-use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
 use storage::directories::{Apart, LogDirectory, PartitionLog};
 use storage::directory_health;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
-use context::findings::Finding;
-use context::signal::Signal;
 
 use super::LocalPartition;
 use super::shared::disk_activity::DiskActivity;

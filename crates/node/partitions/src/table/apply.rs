@@ -11,21 +11,21 @@
 //! Invariant: nothing that was not in the delta changes its role.
 
 use crate::partition::tiering::RemoteTier;
-use std::sync::Weak;
+use protocol::topic::NamedPartition;
 use std::collections::BTreeSet;
 use std::sync::Arc;
+use std::sync::Weak;
 
 use metadata::image::{
     ConfigResource, DIRECTORY_UNASSIGNED, LocalReplica, MetadataDelta, MetadataImage,
     PartitionRegistration, ResourceKind,
 };
-use protocol::ids::LeaderEpoch;
-use protocol::topic::{InvalidTopicName, TopicName, TopicPartition};
+use protocol::topic::{TopicName, TopicPartition};
 use protocol::{ErrorCode, Uuid};
 use replica::{CreationObstacle, LogIntegrity, OfflineReason};
 use storage::directories::{ExpectedPartition, LogDirectory, NewPartition, TopicIdPartition};
 
-use super::log_changes::{Change, FailedReplica, PartitionName};
+use super::log_changes::{Change, FailedReplica};
 use crate::partition::assign::{ElectedReplica, ReplicaError};
 use crate::{Failure, Hosted, LocalPartition, Partitions};
 
@@ -155,13 +155,12 @@ impl Partitions {
     /// go; one that is to be created has a place.
     pub(super) async fn bring_up(
         &self,
-        name: &PartitionName,
+        name: &NamedPartition,
         topic_ids: &BTreeSet<Uuid>,
         place: Option<&Arc<LogDirectory>>,
     ) -> Vec<Change> {
         let id = |&topic_id: &Uuid| TopicIdPartition { topic_id, partition: name.1 };
-        let is_assigned =
-            |id: &TopicIdPartition| self.shared.latest.registration(*id).is_some();
+        let is_assigned = |id: &TopicIdPartition| self.shared.latest.registration(*id).is_some();
         let (assigned, gone): (Vec<_>, Vec<_>) = topic_ids.iter().map(id).partition(is_assigned);
         let mut changes = Vec::new();
         for id in gone {
@@ -174,7 +173,7 @@ impl Partitions {
     }
 
     /// Takes away what the node is not to have any more.
-    async fn delete(&self, name: &PartitionName, id: TopicIdPartition) -> Change {
+    async fn delete(&self, name: &NamedPartition, id: TopicIdPartition) -> Change {
         let mut change = Change::default();
         self.lost_logs().remove(&id);
         let hosted = self.table_mut().remove(id);
@@ -199,7 +198,7 @@ impl Partitions {
     /// Brings one replica to what its registration says.
     async fn assign(
         &self,
-        name: &PartitionName,
+        name: &NamedPartition,
         id: TopicIdPartition,
         place: Option<&Arc<LogDirectory>>,
     ) -> Change {
@@ -234,7 +233,7 @@ impl Partitions {
 
     async fn find_or_create(
         &self,
-        name: &PartitionName,
+        name: &NamedPartition,
         id: TopicIdPartition,
         registration: &PartitionRegistration,
         place: Option<&Arc<LogDirectory>>,

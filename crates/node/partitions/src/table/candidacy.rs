@@ -1,9 +1,6 @@
 //! Passes events that concern many replicas to the candidacy of each: a full disk, and the
 //! controller's response to directory reports.
 
-use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Weak};
 use metadata::image::{DIRECTORY_LOST, MetadataImage, PartitionRegistration};
 use protocol::Uuid;
 use protocol::ids::Offset;
@@ -12,11 +9,14 @@ use replica::{
     Candidacy, CandidacyContext, CandidacyEffect, CreationObstacle, OfflineReason,
     RegisteredDirectory, ReplicaRegistration,
 };
+use std::collections::BTreeMap;
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Weak};
 use storage::directories::{LogDirectory, TopicIdPartition};
 use tracing::warn;
 
-use crate::partition::shared::assignments::Assignment;
 use crate::Partitions;
+use crate::partition::shared::assignments::Assignment;
 
 /// Reviews the partitions of a directory whenever its disk becomes full or has space again.
 pub(super) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<Partitions>) {

@@ -19,14 +19,14 @@
 //!   that is created anew finds its directory free.
 
 use crate::partition::assign::{ElectedReplica, ReplicaError};
+use protocol::topic::NamedPartition;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::Duration;
 
-use metadata::image::{LocalReplica, MetadataImage, PartitionRegistration};
+use metadata::image::{LocalReplica, MetadataImage};
 use protocol::Uuid;
-use protocol::ids::BrokerId;
 use protocol::sync::lock;
 use storage::directories::{Apart, ExpectedPartition, LogDirectory, TopicIdPartition};
 use tokio::sync::{Notify, watch};
@@ -40,11 +40,11 @@ use crate::partition::shared::mailbox::Mailbox;
 /// are held up for so long, and so is what comes next in the metadata, once.
 pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
 /// So many creations and deletions in one queue are waited for even during a failover.
-pub(super) const AWAITED_COUNT_MAX: usize = 256;
+pub(crate) const AWAITED_COUNT_MAX: usize = 256;
 
 /// The queues of a node.
 #[derive(Debug)]
-pub(super) struct LogChanges {
+pub(crate) struct LogChanges {
     /// In the order of the log directories.
     queues: Vec<Arc<Queue>>,
     /// The results that nobody has taken yet.
@@ -67,17 +67,14 @@ pub(crate) struct Queue {
 
 #[derive(Debug, Default)]
 struct Queued {
-    waiting: BTreeMap<PartitionName, Turn>,
+    waiting: BTreeMap<NamedPartition, Turn>,
     /// Those of `waiting` that change the role of an online partition; they go first.
-    role_changes: BTreeSet<PartitionName>,
+    role_changes: BTreeSet<NamedPartition>,
     /// Each with whether it is such a role change.
-    under_way: BTreeMap<PartitionName, bool>,
+    under_way: BTreeMap<NamedPartition, bool>,
     /// Set until the queue is empty.
     has_backlog: bool,
 }
-
-/// The name of a topic and the index of a partition, as in the metadata.
-pub(super) type PartitionName = (Arc<str>, i32);
 
 /// The partitions of a name that have to be looked at.
 #[derive(Debug, Default)]
@@ -111,7 +108,7 @@ impl LogChanges {
     }
 
     /// The directory in whose queue there is a partition of this name.
-    pub(super) fn directory_of(&self, name: &PartitionName) -> Option<Arc<LogDirectory>> {
+    pub(super) fn directory_of(&self, name: &NamedPartition) -> Option<Arc<LogDirectory>> {
         let queue = self.queues.iter().find(|queue| lock(&queue.state).has(name));
         queue.map(|queue| Arc::clone(&queue.directory))
     }
@@ -249,7 +246,7 @@ impl Queue {
     }
 
     /// Takes the first that waits and is not under way, role changes before all others.
-    fn take(&self) -> Option<(PartitionName, Turn)> {
+    fn take(&self) -> Option<(NamedPartition, Turn)> {
         let mut state = lock(&self.state);
         let Queued { waiting, role_changes, under_way, .. } = &mut *state;
         let mut names = role_changes.iter().chain(waiting.keys());
@@ -259,7 +256,7 @@ impl Queue {
         Some((name, turn))
     }
 
-    async fn take_turn(&self, name: PartitionName, turn: Turn, partitions: &Arc<Partitions>) {
+    async fn take_turn(&self, name: NamedPartition, turn: Turn, partitions: &Arc<Partitions>) {
         let changes = &partitions.log_changes;
         let _operation = partitions.shared.directory_activity(&self.directory).begin_operation();
         let place = turn.expected.as_ref().map(ExpectedPartition::directory);
@@ -283,7 +280,7 @@ impl Queue {
 }
 
 impl Queued {
-    fn has(&self, name: &PartitionName) -> bool {
+    fn has(&self, name: &NamedPartition) -> bool {
         self.waiting.contains_key(name) || self.under_way.contains_key(name)
     }
 

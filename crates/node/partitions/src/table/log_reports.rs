@@ -17,8 +17,8 @@ use tokio::select;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::{LocalPartition, Partitions};
 use crate::replica_metadata::log_report;
+use crate::{LocalPartition, Partitions};
 use context::metadata_cache::Published;
 use controller::ControllerChannel;
 

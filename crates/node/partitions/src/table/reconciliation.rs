@@ -20,8 +20,8 @@ use replica::{FoundLog, LogIntegrity, RegisteredDirectory};
 use storage::directories::{Inventory, TopicIdPartition};
 use tracing::warn;
 
-use crate::{LocalPartition, Partitions};
 use crate::replica_metadata::registration_of;
+use crate::{LocalPartition, Partitions};
 
 impl Partitions {
     /// Called once, with the image of the first [`Self::apply`] and before it.

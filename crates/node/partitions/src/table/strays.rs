@@ -15,6 +15,7 @@
 //!
 //! Not the job of this module: removing strays; an operator has to.
 
+use protocol::topic::NamedPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -25,7 +26,6 @@ use protocol::topic::TopicPartition;
 use storage::directories::{DeleteError, Orphan, PartitionLog, TopicIdPartition};
 
 use crate::Partitions;
-use super::log_changes::PartitionName;
 use crate::replica_metadata::topic_of_log;
 
 /// A log that was set aside.
@@ -132,7 +132,7 @@ impl Partitions {
 
     /// Sets the log aside that has kept a partition offline because it does not tell its topic:
     /// nobody waits for its records any more.
-    pub(super) async fn set_unidentified_aside(&self, (topic, index): &PartitionName) {
+    pub(super) async fn set_unidentified_aside(&self, (topic, index): &NamedPartition) {
         let parts = &self.shared.parts;
         let is_meant = |log: &Arc<PartitionLog>| {
             let name = log.topic_partition();

@@ -104,11 +104,7 @@ async fn a_follower_that_has_started_over_lacks_nothing_after_a_crash() {
         let others = records::batch(template, &["b"; 4], WALL_MS);
         let data = LeaderData { has_records: true, diverging: None, ..data };
         partition
-            .take_leader_answer(
-                &answer(data),
-                &others,
-                partition.parts().environment.clock.now(),
-            )
+            .take_leader_answer(&answer(data), &others, partition.parts().environment.clock.now())
             .await;
         partition.log().flush(Offset(5), WALL_MS).await.unwrap();
         disk.crash();

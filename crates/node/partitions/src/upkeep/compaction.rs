@@ -21,8 +21,8 @@ use tokio::sync::watch;
 use tokio::task::{JoinSet, yield_now};
 use tracing::info;
 
-use crate::Partitions;
 use super::UpkeepReport;
+use crate::Partitions;
 
 const NEVER_PANICS: &str = "no worker panics, and nobody aborts it";
 

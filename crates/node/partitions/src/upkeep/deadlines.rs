@@ -1,8 +1,8 @@
 //! The task that sleeps until the earliest deadline of all partitions.
 
+use protocol::sync::lock;
 use std::collections::BTreeSet;
 use std::sync::{Arc, Mutex, Weak};
-use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use tokio::sync::Notify;
 

@@ -23,8 +23,8 @@ use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tracing::info;
 
-use crate::Partitions;
 use super::compaction::Compactors;
+use crate::Partitions;
 use context::background_tasks::BackgroundTasks;
 use context::signal::Signal;
 

@@ -10,14 +10,12 @@
 //! - A directory that responds is not probed, and an idle one is not checked.
 
 use crate::partition::shared::disk_activity::DiskActivity;
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
-use net::sharded::Sharded;
 use protocol::sync::lock;
 use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
-use storage::directories::{Apart, LogDirectory, PartitionLog};
+use storage::directories::Apart;
 use storage::directory_health;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
@@ -31,7 +29,7 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(StallDetector::CHECK_INTE
 const BLOCKED_REQUEST_TIME: Duration = CHECK_INTERVAL;
 
 /// Watches the log directory with this index for as long as the partitions exist.
-pub(super) async fn watch(
+pub(crate) async fn watch(
     shared: Arc<PartitionsShared>,
     index: usize,
     partitions: Weak<Partitions>,

@@ -10,7 +10,7 @@ use protocol::ErrorCode;
 use protocol::generated::DescribeLogDirsRequest;
 use protocol::generated::describe_log_dirs_request::DescribableLogDirTopic;
 
-use super::by_topic;
+use super::indexes_by_topic;
 
 /// A log directory.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -35,7 +35,7 @@ pub async fn describe(
     address: &Address,
     partitions: &BTreeSet<&TopicPartition>,
 ) -> Result<Result<Vec<LogDir>, ErrorCode>> {
-    let topics = by_topic(partitions.iter().copied()).into_iter();
+    let topics = indexes_by_topic(partitions.iter().copied()).into_iter();
     let topics = topics
         .map(|(topic, partitions)| DescribableLogDirTopic { topic: topic.into(), partitions });
     let request = DescribeLogDirsRequest { topics: Some(topics.collect()) };

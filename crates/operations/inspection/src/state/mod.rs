@@ -33,16 +33,10 @@ pub fn collected<T>(result: Result<T>) -> Collected<T> {
     result.map_err(|error| crate::failure::words_of(&error))
 }
 
-/// The indexes of sorted partitions, grouped by topic as requests list them.
-pub fn by_topic<'a>(
+/// The indexes of partitions, grouped by topic as requests list them.
+pub fn indexes_by_topic<'a>(
     partitions: impl IntoIterator<Item = &'a TopicPartition>,
 ) -> Vec<(&'a str, Vec<i32>)> {
-    let mut topics: Vec<(&str, Vec<i32>)> = Vec::new();
-    for TopicPartition { topic, partition: index } in partitions {
-        match topics.last_mut() {
-            Some((last, indexes)) if last == topic => indexes.push(*index),
-            _ => topics.push((topic, vec![*index])),
-        }
-    }
-    topics
+    let indexes = partitions.into_iter().map(|each| (each.topic.as_str(), each.partition));
+    protocol::topic::by_topic(indexes).into_iter().collect()
 }

@@ -18,7 +18,7 @@ use protocol::generated::{
 };
 use security::acl::{ANY_CODE, ResourceType};
 
-use super::{Collected, Topology, by_topic, collected, join_all};
+use super::{Collected, Topology, collected, indexes_by_topic, join_all};
 
 /// A transactional id that only the ACLs for all ids match.
 const ANY_ID: &str = "*";
@@ -71,7 +71,7 @@ async fn describe_producers(
     since_ms: i64,
 ) -> Result<(Vec<OpenTransaction>, Option<String>)> {
     let led = topology.partitions.iter().filter(|(_, state)| state.leader == Some(id));
-    let topics = by_topic(led.map(|(partition, _)| partition)).into_iter();
+    let topics = indexes_by_topic(led.map(|(partition, _)| partition)).into_iter();
     let topics = topics
         .map(|(name, partition_indexes)| TopicRequest { name: name.into(), partition_indexes });
     let request = DescribeProducersRequest { topics: topics.collect() };

@@ -16,10 +16,10 @@ use std::process::ExitCode;
 use std::sync::{Arc, Mutex};
 
 use anyhow::{Result, anyhow};
-use protocol::random::SplitMix64;
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
 use client::{Cluster, Properties, Record};
+use protocol::random::SplitMix64;
 use protocol::sync::lock;
 use terminal::call::Call;
 use terminal::output::Output;

@@ -4,8 +4,8 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
-use protocol::random::SplitMix64;
 use client::Properties;
+use protocol::random::SplitMix64;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
 

@@ -58,14 +58,14 @@ impl Payloads {
 }
 
 fn letters(random: &mut SplitMix64, count: usize) -> Vec<u8> {
-        let mut letters = Vec::with_capacity(count + 8);
-        while letters.len() < count {
-            let bytes = random.number().to_le_bytes();
-            letters.extend(bytes.map(|byte| b'A' + (u16::from(byte) * 26 / 256) as u8));
-        }
-        letters.truncate(count);
-        letters
+    let mut letters = Vec::with_capacity(count + 8);
+    while letters.len() < count {
+        let bytes = random.number().to_le_bytes();
+        letters.extend(bytes.map(|byte| b'A' + (u16::from(byte) * 26 / 256) as u8));
     }
+    letters.truncate(count);
+    letters
+}
 
 #[cfg(test)]
 mod tests {

@@ -16,8 +16,8 @@ use protocol::sync::lock;
 
 use super::super::{DiskError, DiskErrorKind};
 use super::faults::{Faults, Operation};
-use protocol::random::SplitMix64;
 use super::tree::{NodeId, Tree};
+use protocol::random::SplitMix64;
 
 /// State shared by the disk and everything opened on it.
 #[derive(Debug)]

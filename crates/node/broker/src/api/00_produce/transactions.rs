@@ -6,9 +6,10 @@
 //! metadata.
 
 use crate::broker::Broker;
-use coordination::producers::verification::{NamedPartition, Question, TransactionSupport};
+use coordination::producers::verification::{Question, TransactionSupport};
 use partitions::ProduceFailure;
 use protocol::ErrorCode;
+use protocol::topic::NamedPartition;
 use std::sync::Arc;
 use storage::producer_state::{GuardedTransaction, TransactionalWrite};
 

@@ -1,5 +1,6 @@
 //! The response to a share fetch. Its records are sent from the files in which they lie.
 
+use protocol::topic::by_topic;
 use std::collections::BTreeMap;
 
 use net::server::{Answer, Outcome, Reply};
@@ -14,7 +15,7 @@ use super::acquiring::ShareFetch;
 use crate::api::Unanswerable;
 use crate::api::leader_hints::LeaderHints;
 use crate::api::share_groups::message_of;
-use crate::api::share_sessions::{by_topic, leader_hint};
+use crate::api::share_sessions::leader_hint;
 use context::quotas::{Usage, throttle_time_ms};
 use coordination::shares::{AcknowledgeFailure, Acquired};
 
@@ -70,7 +71,8 @@ impl ShareFetch {
         }
         let bytes = Usage::FetchedBytes(slices.iter().map(|slice| slice.size).sum());
         let throttle = self.broker.quotas.throttle(&self.context, bytes).max(self.throttle);
-        let topics = by_topic(entries)
+        let topics = by_topic(entries.into_iter().map(|(id, entry)| (id.topic_id, entry)))
+            .into_iter()
             .map(|(topic_id, partitions)| ShareFetchableTopicResponse { topic_id, partitions });
         let nodes = hints.into_nodes().map(|node| NodeEndpoint {
             node_id: node.id,

@@ -3,12 +3,13 @@
 use coordinator::transactions::Producer;
 use protocol::ErrorCode;
 use protocol::ids::{ProducerEpoch, ProducerId};
+use protocol::topic::NamedPartition;
 use std::time::Duration;
 use tokio::time::Instant;
 
 use crate::testing::node::Node;
 use crate::testing::transactions::ScriptedCoordinator;
-use coordination::producers::verification::{NamedPartition, Question, TransactionSupport};
+use coordination::producers::verification::{Question, TransactionSupport};
 
 fn question(id: &str, partition: i32) -> Question {
     Question {

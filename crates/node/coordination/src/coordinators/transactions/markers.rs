@@ -13,6 +13,7 @@
 //! - A request without an answer is sent again under the same client id, so that the broker refuses
 //!   the first one if it arrives after all ([`super::connections`]).
 
+use protocol::topic::by_topic;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -110,10 +111,7 @@ impl Unmarked {
     }
 
     fn to_message(&self) -> WritableTxnMarker<'static> {
-        let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-        for partition in &self.partitions {
-            topics.entry(partition.topic.as_str()).or_default().push(partition.partition);
-        }
+        let topics = by_topic(self.partitions.iter().map(|it| (it.topic.as_str(), it.partition)));
         let topics = topics.into_iter().map(|(name, partition_indexes)| WritableTxnMarkerTopic {
             name: name.to_owned().into(),
             partition_indexes,

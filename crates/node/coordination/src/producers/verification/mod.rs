@@ -15,6 +15,7 @@
 mod questions;
 mod support;
 
+use protocol::topic::NamedPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,9 +36,6 @@ use metadata::topic_names::TRANSACTION_STATE;
 use questions::{Asked, Questions};
 
 pub use support::TransactionSupport;
-
-/// A partition by the name of its topic.
-pub type NamedPartition = (Arc<str>, i32);
 
 /// The partitions that a coordinator has not confirmed, each with the reason.
 pub type Unconfirmed = BTreeMap<NamedPartition, ErrorCode>;

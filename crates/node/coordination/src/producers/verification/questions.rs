@@ -3,6 +3,7 @@
 //!
 //! Invariant: whoever waits gets an answer, also when the coordinator gives none.
 
+use protocol::topic::by_topic;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::mem;
 use std::sync::{Arc, Mutex};
@@ -128,11 +129,8 @@ impl Questions {
 }
 
 fn transaction(question: &Question) -> AddPartitionsToTxnTransaction<'_> {
-    let mut topics: BTreeMap<&str, Vec<i32>> = BTreeMap::new();
-    for (topic, partition) in &question.partitions {
-        topics.entry(topic).or_default().push(*partition);
-    }
-    let topics = topics.into_iter();
+    let partitions = question.partitions.iter().map(|(topic, index)| (&**topic, *index));
+    let topics = by_topic(partitions).into_iter();
     AddPartitionsToTxnTransaction {
         transactional_id: (&*question.transactional_id).into(),
         producer_id: question.producer.id.0,

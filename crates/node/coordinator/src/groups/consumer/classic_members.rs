@@ -18,7 +18,7 @@ use protocol::wire::{EncodeError, Message, Reader, Writer};
 use super::ConsumerGroup;
 use super::draft::Draft;
 use super::member::{CurrentAssignment, Member, MemberState};
-use crate::groups::topic_partition::{PartitionSet, TopicPartition, by_topic};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition, indexes_by_topic};
 use crate::groups::topics::Topics;
 use crate::names::MemberId;
 
@@ -62,7 +62,7 @@ pub(crate) fn partitions_by_id<'a>(
     let partitions = named.flat_map(|(name, partitions)| {
         let topic_id = topics.with_name(name).map(|topic| topic.id);
         let each = partitions.iter();
-        each.filter_map(move |it| Some(TopicPartition { topic_id: topic_id?, partition: *it }))
+        each.filter_map(move |it| Some(TopicIdPartition { topic_id: topic_id?, partition: *it }))
     });
     partitions.collect()
 }
@@ -237,16 +237,17 @@ fn metadata_for<'a>(classic: &'a ClassicMemberMetadata, protocol: &str) -> Optio
 }
 
 fn write_assignment<'a>(
-    partitions: impl Iterator<Item = &'a TopicPartition>,
+    partitions: impl Iterator<Item = &'a TopicIdPartition>,
     metadata: &[u8],
     topics: &Topics,
 ) -> Result<Vec<u8>, EncodeError> {
     let version = read_subscription(metadata).map_or(0, |(_, version)| version);
-    let assigned = by_topic(partitions).into_iter().filter_map(|(topic_id, mut partitions)| {
-        partitions.sort_unstable();
-        let topic = topics.name_of(&topic_id)?.as_str().to_owned();
-        Some(consumer_protocol_assignment::TopicPartition { topic, partitions })
-    });
+    let assigned =
+        indexes_by_topic(partitions).into_iter().filter_map(|(topic_id, mut partitions)| {
+            partitions.sort_unstable();
+            let topic = topics.name_of(&topic_id)?.as_str().to_owned();
+            Some(consumer_protocol_assignment::TopicPartition { topic, partitions })
+        });
     let assignment =
         ConsumerProtocolAssignment { assigned_partitions: assigned.collect(), user_data: None };
     let mut writer = Writer::new();

@@ -7,7 +7,7 @@ use protocol::{ErrorCode, mutant};
 
 use super::ConsumerGroup;
 use super::member::{CurrentAssignment, Member};
-use crate::groups::topic_partition::TopicPartition;
+use crate::groups::topic_partition::TopicIdPartition;
 
 impl ConsumerGroup {
     /// The first version of OffsetCommit that has an answer for an outdated epoch.
@@ -61,14 +61,14 @@ impl CurrentAssignment {
     /// the request, as in Kafka.
     fn may_commit(&self, request: &OffsetCommitRequest) -> bool {
         let epoch = request.generation_id_or_member_epoch;
-        let had = |partition: TopicPartition| {
+        let had = |partition: TopicIdPartition| {
             mutant!(members_commit_what_they_have_given_up { return true });
             let since = self.assigned.get(&partition).or_else(|| self.revoking.get(&partition));
             since.is_some_and(|since| epoch >= *since)
         };
         let mut partitions = request.topics.iter().flat_map(|topic| {
             let partitions = topic.partitions.iter();
-            partitions.map(|partition| TopicPartition {
+            partitions.map(|partition| TopicIdPartition {
                 topic_id: topic.topic_id,
                 partition: partition.partition_index,
             })

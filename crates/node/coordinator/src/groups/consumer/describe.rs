@@ -7,7 +7,7 @@ use protocol::generated::consumer_group_describe_response::{
 use super::ConsumerGroup;
 use super::member::Member;
 use crate::groups::config::ConsumerGroupConfig;
-use crate::groups::topic_partition::{TopicPartition, by_topic};
+use crate::groups::topic_partition::{TopicIdPartition, indexes_by_topic};
 use crate::groups::topics::Topics;
 use crate::names::{GroupId, MemberId};
 
@@ -60,13 +60,14 @@ impl ConsumerGroup {
 
 /// Topics that do not exist any more are left out.
 fn describe_partitions<'a>(
-    partitions: impl Iterator<Item = &'a TopicPartition>,
+    partitions: impl Iterator<Item = &'a TopicIdPartition>,
     topics: &Topics,
 ) -> Assignment<'static> {
-    let of_topics = by_topic(partitions).into_iter().filter_map(|(topic_id, mut partitions)| {
-        partitions.sort_unstable();
-        let topic_name = topics.name_of(&topic_id)?.as_str().to_owned().into();
-        Some(TopicPartitions { topic_id, topic_name, partitions })
-    });
+    let of_topics =
+        indexes_by_topic(partitions).into_iter().filter_map(|(topic_id, mut partitions)| {
+            partitions.sort_unstable();
+            let topic_name = topics.name_of(&topic_id)?.as_str().to_owned().into();
+            Some(TopicPartitions { topic_id, topic_name, partitions })
+        });
     Assignment { topic_partitions: of_topics.collect() }
 }

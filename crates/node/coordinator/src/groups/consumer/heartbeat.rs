@@ -17,7 +17,7 @@ use crate::groups::config::{ConsumerGroupConfig, GroupTimes};
 use crate::groups::history::{Cause, Trigger};
 use crate::groups::modern::error::GroupError;
 use crate::groups::modern::metadata_hash::metadata_hash;
-use crate::groups::topic_partition::{NO_PARTITIONS, by_topic};
+use crate::groups::topic_partition::{NO_PARTITIONS, indexes_by_topic};
 use crate::groups::topics::Topics;
 use crate::names::{MemberId, TopicName};
 
@@ -208,7 +208,7 @@ impl Heartbeat<'_> {
                 && !current.assigned.keys().eq(before.current.assigned.keys())
         };
         let assignment = || {
-            let topics = by_topic(current.assigned.keys()).into_iter();
+            let topics = indexes_by_topic(current.assigned.keys()).into_iter();
             let topics =
                 topics.map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions });
             Assignment { topic_partitions: topics.collect() }

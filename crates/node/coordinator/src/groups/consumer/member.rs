@@ -9,7 +9,7 @@ use protocol::generated::group::{
 };
 
 use super::subscription::Subscription;
-use crate::groups::topic_partition::{PartitionEpochs, TopicPartition, by_topic};
+use crate::groups::topic_partition::{PartitionEpochs, TopicIdPartition, indexes_by_topic};
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Member {
@@ -119,7 +119,7 @@ impl CurrentAssignment {
     }
 
     /// The partitions that nobody else may read.
-    pub(crate) fn owned(&self) -> impl Iterator<Item = &TopicPartition> {
+    pub(crate) fn owned(&self) -> impl Iterator<Item = &TopicIdPartition> {
         self.assigned.keys().chain(self.revoking.keys())
     }
 
@@ -157,17 +157,17 @@ fn with_epochs(topics: &[TopicPartitions], member_epoch: i32) -> PartitionEpochs
         let epochs = epochs.copied().chain(std::iter::repeat(member_epoch.max(0)));
         let each = topic.partitions.iter().zip(epochs);
         partitions.extend(each.map(|(partition, epoch)| {
-            (TopicPartition { topic_id: topic.topic_id, partition: *partition }, epoch)
+            (TopicIdPartition { topic_id: topic.topic_id, partition: *partition }, epoch)
         }));
     }
     partitions
 }
 
 fn to_topic_partitions(partitions: &PartitionEpochs) -> Vec<TopicPartitions> {
-    let topics = by_topic(partitions.keys()).into_iter();
+    let topics = indexes_by_topic(partitions.keys()).into_iter();
     let topics = topics.map(|(topic_id, numbers)| {
         let epochs = numbers.iter().map(|partition| {
-            let each = TopicPartition { topic_id, partition: *partition };
+            let each = TopicIdPartition { topic_id, partition: *partition };
             partitions.get(&each).copied().unwrap_or(0)
         });
         let assignment_epochs = Some(epochs.collect());

@@ -15,7 +15,7 @@ use super::draft::Draft;
 use super::heartbeat::Heartbeat;
 use super::member::{CurrentAssignment, Member};
 use crate::groups::modern::error::GroupError;
-use crate::groups::topic_partition::{PartitionEpochs, TopicPartition};
+use crate::groups::topic_partition::{PartitionEpochs, TopicIdPartition};
 use crate::names::MemberId;
 
 impl Draft {
@@ -192,7 +192,7 @@ fn is_subset(reported: Option<&[TopicPartitions]>, assigned: &PartitionEpochs) -
     reported.is_some_and(|reported| {
         reported.iter().all(|topic| {
             topic.partitions.iter().all(|partition| {
-                let each = TopicPartition { topic_id: topic.topic_id, partition: *partition };
+                let each = TopicIdPartition { topic_id: topic.topic_id, partition: *partition };
                 assigned.contains_key(&each)
             })
         })

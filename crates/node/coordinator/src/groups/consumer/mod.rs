@@ -49,7 +49,7 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use protocol::generated::group::{GroupKey, GroupValue};
 
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 use crate::names::MemberId;
 use counts::MemberCounts;
 use member::{CurrentAssignment, Member};
@@ -88,7 +88,7 @@ pub(crate) struct ConsumerGroup {
     target_timestamp_ms: i64,
     targets: OrdMap<MemberId, Arc<PartitionSet>>,
     /// Members by the partitions that they have, or have not given up yet.
-    owners: OrdMap<TopicPartition, MemberId>,
+    owners: OrdMap<TopicIdPartition, MemberId>,
     /// A record of Kafka before 4.1 lists the topics.
     has_topic_list: bool,
 }

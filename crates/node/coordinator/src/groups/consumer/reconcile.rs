@@ -19,7 +19,7 @@ use protocol::{ErrorCode, Uuid, mutant};
 
 use super::member::{CurrentAssignment, MemberState};
 use crate::groups::modern::error::GroupError;
-use crate::groups::topic_partition::{PartitionEpochs, PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionEpochs, PartitionSet, TopicIdPartition};
 use crate::names::MemberId;
 
 /// The facts that the next step depends on.
@@ -33,7 +33,7 @@ pub(super) struct Reconciliation<'a> {
     pub(super) subscribed: BTreeSet<Uuid>,
     /// The subscription has changed with this heartbeat.
     pub(super) is_subscription_new: bool,
-    pub(super) owners: &'a OrdMap<TopicPartition, MemberId>,
+    pub(super) owners: &'a OrdMap<TopicIdPartition, MemberId>,
     /// The partitions that the member says it has; none if it does not say.
     pub(super) reported: Option<&'a [TopicPartitions]>,
 }
@@ -83,7 +83,7 @@ impl Reconciliation<'_> {
 
     fn towards_target(&self) -> CurrentAssignment {
         let current = self.current;
-        let is_wanted = |partition: &TopicPartition| {
+        let is_wanted = |partition: &TopicIdPartition| {
             self.target.contains(partition) && self.subscribed.contains(&partition.topic_id)
         };
         let (mut assigned, revoking): (PartitionEpochs, PartitionEpochs) =
@@ -118,7 +118,7 @@ impl Reconciliation<'_> {
     }
 
     /// Whether nobody else owns the partition. What the member has just given up is free for it.
-    fn is_free(&self, partition: &TopicPartition) -> bool {
+    fn is_free(&self, partition: &TopicIdPartition) -> bool {
         mutant!(partitions_are_assigned_before_they_are_given_up { return true });
         self.owners.get(partition).is_none_or(|owner| owner == self.id)
     }
@@ -130,7 +130,10 @@ impl Reconciliation<'_> {
         };
         let mut reported = reported.iter().flat_map(|topic| {
             let each = topic.partitions.iter();
-            each.map(|partition| TopicPartition { topic_id: topic.topic_id, partition: *partition })
+            each.map(|partition| TopicIdPartition {
+                topic_id: topic.topic_id,
+                partition: *partition,
+            })
         });
         reported.any(|partition| partitions.contains_key(&partition))
     }

@@ -19,7 +19,7 @@ use super::heartbeat::Heartbeat;
 use super::member::Member;
 use crate::groups::config::ConsumerGroupConfig;
 use crate::groups::consumer::assignors::{ServerAssignor, Subscriber, Subscriptions};
-use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, by_topic, from_topics};
+use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, from_topics, indexes_by_topic};
 use crate::groups::topics::Topics;
 use crate::names::MemberId;
 
@@ -102,7 +102,7 @@ pub(super) fn from_record(value: &ConsumerGroupTargetAssignmentMemberValue) -> P
 }
 
 pub(super) fn to_record(partitions: &PartitionSet) -> ConsumerGroupTargetAssignmentMemberValue {
-    let topics = by_topic(partitions).into_iter();
+    let topics = indexes_by_topic(partitions).into_iter();
     let topics = topics.map(|(topic_id, partitions)| {
         consumer_group_target_assignment_member_value::TopicPartition { topic_id, partitions }
     });

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::Uuid;
 
-use crate::groups::topic_partition::{PartitionSet, TopicPartition, of_topic};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition, of_topic};
 
 pub(super) const NAME: &str = "simple";
 
@@ -26,7 +26,7 @@ pub(super) fn assign(members: &[Subscriber<'_>], assignable: &PartitionSet) -> V
             subscribers.entry(*topic_id).or_default().push(index);
         }
     }
-    let mut pools: BTreeMap<Vec<usize>, Vec<TopicPartition>> = BTreeMap::new();
+    let mut pools: BTreeMap<Vec<usize>, Vec<TopicIdPartition>> = BTreeMap::new();
     for (topic_id, indexes) in subscribers {
         pools.entry(indexes).or_default().extend(of_topic(assignable, topic_id));
     }
@@ -41,7 +41,7 @@ pub(super) fn assign(members: &[Subscriber<'_>], assignable: &PartitionSet) -> V
 }
 
 /// Distributes partitions over members that all subscribe to them.
-fn distribute(previous: &[&PartitionSet], partitions: &[TopicPartition]) -> Vec<PartitionSet> {
+fn distribute(previous: &[&PartitionSet], partitions: &[TopicIdPartition]) -> Vec<PartitionSet> {
     let sharing = previous.len().div_ceil(partitions.len());
     let place_count = sharing * partitions.len();
     let (quota, mut extra_count) = (place_count / previous.len(), place_count % previous.len());
@@ -86,7 +86,7 @@ mod tests {
 
     fn partitions(number: u8, count: usize) -> PartitionSet {
         let topic_id = topic(number);
-        (0..).take(count).map(|partition| TopicPartition { topic_id, partition }).collect()
+        (0..).take(count).map(|partition| TopicIdPartition { topic_id, partition }).collect()
     }
 
     fn assign_one_topic(previous: &[PartitionSet], count: usize) -> Vec<PartitionSet> {

@@ -7,7 +7,7 @@ use protocol::generated::share_group_describe_response::{
 use super::{Member, assignor};
 use crate::groups::coordinator::Coordinator;
 use crate::groups::modern::error::GroupError;
-use crate::groups::topic_partition::by_topic;
+use crate::groups::topic_partition::indexes_by_topic;
 use crate::names::MemberId;
 
 impl Coordinator {
@@ -45,11 +45,12 @@ impl Coordinator {
     /// Deleted topics are left out of the assignment.
     fn describe_share_member(&self, id: &MemberId, member: &Member) -> DescribedMember<'static> {
         let Member { details, current } = member;
-        let topics =
-            by_topic(&current.partitions).into_iter().filter_map(|(topic_id, partitions)| {
+        let topics = indexes_by_topic(&current.partitions).into_iter().filter_map(
+            |(topic_id, partitions)| {
                 let topic_name = self.topics.name_of(&topic_id)?.to_string().into();
                 Some(TopicPartitions { topic_id, topic_name, partitions })
-            });
+            },
+        );
         let names = details.subscribed_topic_names.iter();
         DescribedMember {
             member_id: id.to_string().into(),

@@ -16,7 +16,7 @@ use protocol::wire::EncodeError;
 use super::state_topics::StateTopics;
 use super::{CurrentAssignment, ShareGroup};
 use crate::groups::modern::metadata_hash::metadata_hash;
-use crate::groups::topic_partition::{PartitionSet, by_topic};
+use crate::groups::topic_partition::{PartitionSet, indexes_by_topic};
 use crate::groups::topics::Topics;
 use crate::names::{GroupId, MemberId, TopicName};
 use crate::record::Record;
@@ -57,7 +57,7 @@ impl ShareDraft {
     }
 
     pub(super) fn put_target(&mut self, id: &MemberId, partitions: &PartitionSet) {
-        let topics = by_topic(partitions).into_iter().map(|(topic_id, partitions)| {
+        let topics = indexes_by_topic(partitions).into_iter().map(|(topic_id, partitions)| {
             share_group_target_assignment_member_value::TopicPartition { topic_id, partitions }
         });
         let value = ShareGroupTargetAssignmentMemberValue { topic_partitions: topics.collect() };
@@ -73,9 +73,13 @@ impl ShareDraft {
     }
 
     pub(super) fn put_assignment(&mut self, id: &MemberId, current: &CurrentAssignment) {
-        let topics = by_topic(&current.partitions).into_iter().map(|(topic_id, partitions)| {
-            share_group_current_member_assignment_value::TopicPartitions { topic_id, partitions }
-        });
+        let topics =
+            indexes_by_topic(&current.partitions).into_iter().map(|(topic_id, partitions)| {
+                share_group_current_member_assignment_value::TopicPartitions {
+                    topic_id,
+                    partitions,
+                }
+            });
         let value = ShareGroupCurrentMemberAssignmentValue {
             member_epoch: current.epoch,
             previous_member_epoch: current.previous_epoch,

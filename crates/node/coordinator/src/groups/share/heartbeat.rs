@@ -14,7 +14,7 @@ use super::{CurrentAssignment, Member, ShareGroup};
 use crate::groups::config::GroupTimes;
 use crate::groups::modern::error::GroupError;
 use crate::groups::response::Caller;
-use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, by_topic, of_topic};
+use crate::groups::topic_partition::{NO_PARTITIONS, PartitionSet, indexes_by_topic, of_topic};
 use crate::groups::topics::Topics;
 use crate::names::MemberId;
 
@@ -89,7 +89,7 @@ impl ShareDraft {
         let has_moved = !Arc::ptr_eq(current, &before.current)
             && current.partitions != before.current.partitions;
         let assignment = (request.subscribed_topic_names.is_some() || has_moved).then(|| {
-            let topics = by_topic(&current.partitions).into_iter();
+            let topics = indexes_by_topic(&current.partitions).into_iter();
             let topics =
                 topics.map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions });
             Assignment { topic_partitions: topics.collect() }

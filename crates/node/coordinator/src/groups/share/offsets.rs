@@ -16,7 +16,7 @@ use crate::groups::coordinator::Coordinator;
 use crate::groups::modern::error::GroupError;
 use crate::groups::response::{Effects, Response, Waiter};
 use crate::groups::timer::Timer;
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 use crate::names::GroupId;
 use crate::share_state::{SharePartitionKey, StateRequest};
 use crate::waiter::WaiterId;
@@ -41,7 +41,7 @@ impl Coordinator {
             // Fences the leaders, and the requests of an earlier reset.
             draft.put_epoch(draft.group.epoch.saturating_add(1), &self.topics);
             let offsets = offsets.iter().map(|(&(topic_id, partition), &offset)| {
-                (TopicPartition { topic_id, partition }, offset)
+                (TopicIdPartition { topic_id, partition }, offset)
             });
             let change = self.begin_initialization(now, &mut draft, offsets.collect());
             (draft, change)
@@ -83,7 +83,7 @@ impl Coordinator {
         let (mut succeeded, mut failed) = (PartitionSet::new(), PartitionSet::new());
         for (key, error_code) in results {
             let set = if *error_code == ErrorCode::NONE { &mut succeeded } else { &mut failed };
-            set.insert(TopicPartition { topic_id: key.topic_id, partition: key.partition });
+            set.insert(TopicIdPartition { topic_id: key.topic_id, partition: key.partition });
         }
         let checked = self.check_assignable(id).map_err(GroupError::from);
         let decision = checked.and_then(|()| self.open_share_group(id, false)).map(|mut draft| {
@@ -145,7 +145,7 @@ impl Coordinator {
         &mut self,
         now: Now,
         draft: &mut ShareDraft,
-        offsets: Vec<(TopicPartition, i64)>,
+        offsets: Vec<(TopicIdPartition, i64)>,
     ) -> StateChange {
         draft.change_state_topics(&self.topics, |state_topics| {
             offsets.iter().for_each(|(partition, _)| state_topics.begin_initialization(*partition));
@@ -169,14 +169,14 @@ impl Coordinator {
         &mut self,
         now: Now,
         id: &GroupId,
-        requests: Vec<(TopicPartition, StateRequest)>,
+        requests: Vec<(TopicIdPartition, StateRequest)>,
     ) -> StateChange {
         if !requests.is_empty() {
             let timeout_ms = self.share_groups.initialize_retry_interval_ms.max(IN_FLIGHT_MS_MAX);
             self.schedule(now, Timer::ShareStateChange(id.clone()), timeout_ms);
         }
         let requests =
-            requests.into_iter().map(|(TopicPartition { topic_id, partition }, request)| {
+            requests.into_iter().map(|(TopicIdPartition { topic_id, partition }, request)| {
                 (SharePartitionKey { group: id.clone(), topic_id, partition }, request)
             });
         requests.collect()

@@ -13,7 +13,7 @@ use protocol::generated::group::share_group_state_partition_metadata_value::{
 };
 
 use crate::groups::topic_partition::{
-    PartitionSet, TopicPartition, by_topic, from_topics, of_topic,
+    PartitionSet, TopicIdPartition, from_topics, indexes_by_topic, of_topic,
 };
 use crate::groups::topics::Topics;
 
@@ -36,7 +36,7 @@ impl StateTopics {
         }
     }
 
-    pub(super) fn begin_initialization(&mut self, partition: TopicPartition) {
+    pub(super) fn begin_initialization(&mut self, partition: TopicIdPartition) {
         self.deleting.remove(&partition.topic_id);
         if !self.initialized.contains(&partition) {
             self.initializing.insert(partition);
@@ -68,9 +68,14 @@ impl StateTopics {
     pub(super) fn to_record(&self, topics: &Topics) -> ShareGroupStatePartitionMetadataValue {
         let name_of = |topic_id: Uuid| topics.name_of(&topic_id).map(ToString::to_string);
         let infos = |partitions: &PartitionSet| {
-            let infos = by_topic(partitions).into_iter().filter_map(|(topic_id, partitions)| {
-                Some(TopicPartitionsInfo { topic_id, topic_name: name_of(topic_id)?, partitions })
-            });
+            let infos =
+                indexes_by_topic(partitions).into_iter().filter_map(|(topic_id, partitions)| {
+                    Some(TopicPartitionsInfo {
+                        topic_id,
+                        topic_name: name_of(topic_id)?,
+                        partitions,
+                    })
+                });
             infos.collect()
         };
         let deleting = self

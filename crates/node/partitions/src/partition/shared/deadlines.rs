@@ -10,7 +10,6 @@ use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
 use tokio::sync::Notify;
 
-
 /// When which partition is to be looked at.
 #[derive(Debug, Default)]
 pub(crate) struct Deadlines {

@@ -1,19 +1,19 @@
 //! Counts the operations that are in progress in each log directory, and records whether the
 //! directory's disk hangs. The watch in `upkeep::stalls` evaluates the counts.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
+use context::findings::Finding;
+use context::signal::Signal;
 use net::sharded::Sharded;
 use protocol::sync::lock;
 use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Mutex, Weak};
+use std::time::Duration;
 use storage::directories::{Apart, LogDirectory, PartitionLog};
 use storage::directory_health;
 use tokio::sync::watch;
 use tokio::time::{sleep, timeout};
 use tracing::{info, warn};
-use context::findings::Finding;
-use context::signal::Signal;
 
 use super::PartitionsShared;
 

@@ -26,17 +26,17 @@ use tokio::sync::watch;
 
 use super::awaited_flushes::AwaitedFlush;
 use super::tiering::RemoteTier;
+use context::effective_config::TopicConfigs;
+use context::environment::Environment;
+use context::metadata_cache::MetadataCache;
+use context::signal::Signal;
+use context::telemetry::Telemetry;
 use deadlines::Deadlines;
 use disk_activity::DiskActivity;
 use latest::LatestMetadata;
 use mailbox::Mailbox;
 use moves::Moves;
 use suspects::Suspects;
-use context::effective_config::TopicConfigs;
-use context::environment::Environment;
-use context::metadata_cache::MetadataCache;
-use context::signal::Signal;
-use context::telemetry::Telemetry;
 
 /// Settings from the node's configuration.
 #[derive(Debug, Clone, Copy)]

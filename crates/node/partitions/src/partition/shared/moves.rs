@@ -16,12 +16,12 @@ use super::move_plan::MovePlan;
 #[derive(Debug, Default)]
 pub(crate) struct Moves {
     plan: Mutex<MovePlan>,
-    queued: Notify,
+    pub(crate) queued: Notify,
     pub(crate) assignments: Assignments,
     /// The log directories that were asked for partitions that do not exist yet.
     preferred: Mutex<BTreeMap<TopicPartition, PathBuf>>,
     /// Held over a change of what is moved where.
-    altering: tokio::sync::Mutex<()>,
+    pub(crate) altering: tokio::sync::Mutex<()>,
 }
 
 impl Moves {
@@ -36,17 +36,17 @@ impl Moves {
         self.assignments.tell(id, directory, |ticket| self.plan().is_assigning(ticket));
     }
 
-    fn begin(&self, id: TopicIdPartition) {
+    pub(crate) fn begin(&self, id: TopicIdPartition) {
         if self.plan().begin(id) {
             self.queued.notify_one();
         }
     }
 
-    fn plan(&self) -> MutexGuard<'_, MovePlan> {
+    pub(crate) fn plan(&self) -> MutexGuard<'_, MovePlan> {
         lock(&self.plan)
     }
 
-    fn lock_preferred(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, PathBuf>> {
+    pub(crate) fn lock_preferred(&self) -> MutexGuard<'_, BTreeMap<TopicPartition, PathBuf>> {
         lock(&self.preferred)
     }
 }

@@ -17,7 +17,6 @@ use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
 use storage::log::{LogPlace, LogSlice};
 use tokio::sync::Notify;
 
-
 const QUEUED_COUNT_MAX: usize = 256;
 /// The queues of all log directories.
 pub(crate) struct Suspects(Vec<(Arc<LogDirectory>, Queue)>);

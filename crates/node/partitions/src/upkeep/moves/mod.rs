@@ -30,11 +30,11 @@ use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tracing::warn;
 
-use crate::{LocalPartition, Partitions};
 use crate::partition::shared::assignments::{self, Assignment};
+use crate::partition::shared::move_plan::{AfterTurn, MovePlan, Next, Ticket};
+use crate::{LocalPartition, Partitions};
 use context::background_tasks::BackgroundTasks;
 use controller::ControllerChannel;
-use crate::partition::shared::move_plan::{AfterTurn, MovePlan, Next, Ticket};
 
 const RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
 /// The bytes that are copied in a turn.

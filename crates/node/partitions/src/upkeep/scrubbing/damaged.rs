@@ -14,8 +14,8 @@ use storage::log::{DamagedSegment, LogPlace, ReadFrom, ScrubError};
 use tracing::{error, info, warn};
 
 use super::repair::{Outcome, Repair};
-use crate::partition::shared::suspects::Queue;
 use super::{LocalPartition, Scrubber, position_of};
+use crate::partition::shared::suspects::Queue;
 use context::findings::{Finding, RaisedFinding};
 
 /// Limits the checks that readers can cause to ten per second.

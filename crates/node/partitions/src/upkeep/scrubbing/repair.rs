@@ -70,7 +70,8 @@ impl Repair<'_> {
         }
         let repair = scrubber.unless_ended(log.begin_repair(damaged)).await;
         let repair = repair.ok_or(ScrubError::Aborted)??;
-        let replicas = sources::other_replicas(self.partition).into_iter().map(|(broker, _)| broker);
+        let replicas =
+            sources::other_replicas(self.partition).into_iter().map(|(broker, _)| broker);
         let mut sources: Sources = replicas.map(|broker| (broker, None)).collect();
         let (mut replacements, mut size) = (Vec::new(), 0);
         let deadline_ms = scrubber.monotonic_ms() + COPY_MS_MAX;

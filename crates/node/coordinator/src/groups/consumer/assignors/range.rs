@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use protocol::Uuid;
 
 use super::{Assignment, Subscriptions};
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 
 /// The partitions of a topic that are not assigned yet, and those who are to share them.
 struct Remaining {
@@ -33,7 +33,7 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
         let topics = member.topics.iter();
         let partitions = topics.flat_map(|topic_id| {
             let range = remaining.get_mut(topic_id).map_or(0..0, Remaining::take);
-            range.map(|partition| TopicPartition { topic_id: *topic_id, partition })
+            range.map(|partition| TopicIdPartition { topic_id: *topic_id, partition })
         });
         ((*id).clone(), partitions.collect::<PartitionSet>())
     });

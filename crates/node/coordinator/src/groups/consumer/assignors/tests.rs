@@ -8,7 +8,7 @@ use std::sync::Arc;
 use protocol::Uuid;
 
 use super::{ServerAssignor, Subscriber, Subscriptions};
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 use crate::names::MemberId;
 
 fn topic_id(name: char) -> Uuid {
@@ -35,7 +35,7 @@ fn assign(assignor: ServerAssignor, topics: &str, members: &str) -> String {
             who.split_once('@').map_or((who, None), |(id, instance_id)| (id, Some(instance_id)));
         let assigned = assigned.split_whitespace().map(|each| {
             let (topic_id, partition) = read_pair(each);
-            TopicPartition { topic_id, partition }
+            TopicIdPartition { topic_id, partition }
         });
         Given {
             id: id.into(),

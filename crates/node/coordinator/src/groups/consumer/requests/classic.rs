@@ -32,7 +32,7 @@ use crate::groups::coordinator::Coordinator;
 use crate::groups::history::Cause;
 use crate::groups::response::{Caller, Response, heartbeat, join_error, sync_error};
 use crate::groups::timer::Timer;
-use crate::groups::topic_partition::by_topic;
+use crate::groups::topic_partition::indexes_by_topic;
 use crate::names::{GroupId, MemberId};
 
 impl Coordinator {
@@ -141,7 +141,7 @@ impl Coordinator {
         if is_removed && !owned.is_empty() {
             return Err(ErrorCode::UNKNOWN_MEMBER_ID);
         }
-        let owned = by_topic(&owned).into_iter();
+        let owned = indexes_by_topic(&owned).into_iter();
         let owned = owned.map(|(topic_id, partitions)| TopicPartitions { topic_id, partitions });
         let rack_id = subscription.rack_id.filter(|rack_id| !rack_id.is_empty());
         let joined = ConsumerGroupHeartbeatRequest {

@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::Uuid;
 
 use crate::groups::consumer::assignors::{Assignment, Subscriptions};
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 use crate::names::MemberId;
 
 /// The assignment so far. Members are numbered in the order of their ids.
@@ -71,7 +71,7 @@ impl<'a> Balance<'a> {
             let subscribers = self.by_load(topic_id);
             let mut loads = self.loads(&subscribers);
             for partition in 0..self.partition_count(topic_id) {
-                let each = TopicPartition { topic_id: *topic_id, partition };
+                let each = TopicIdPartition { topic_id: *topic_id, partition };
                 if taken.contains(&each) {
                     continue;
                 }
@@ -95,8 +95,8 @@ impl<'a> Balance<'a> {
                 break;
             }
             givers.remove(&(most, giver));
-            let first = TopicPartition { topic_id: *topic_id, partition: 0 };
-            let last = TopicPartition { topic_id: *topic_id, partition: i32::MAX };
+            let first = TopicIdPartition { topic_id: *topic_id, partition: 0 };
+            let last = TopicIdPartition { topic_id: *topic_id, partition: i32::MAX };
             let partitions = &mut self.partitions[subscribers[giver]];
             let Some(each) = partitions.range(first..=last).next_back().copied() else {
                 continue;

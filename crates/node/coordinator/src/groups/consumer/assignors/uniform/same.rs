@@ -2,7 +2,7 @@
 //! most.
 
 use crate::groups::consumer::assignors::{Assignment, Subscriptions};
-use crate::groups::topic_partition::{PartitionSet, TopicPartition};
+use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 
 pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
     let Some(member_count) = std::num::NonZero::new(subscriptions.members.len()) else {
@@ -12,7 +12,7 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
         .topics
         .iter()
         .flat_map(|(topic_id, count)| {
-            (0..*count).map(|partition| TopicPartition { topic_id: *topic_id, partition })
+            (0..*count).map(|partition| TopicIdPartition { topic_id: *topic_id, partition })
         })
         .collect();
     let share = unassigned.len() / member_count;
