@@ -6,13 +6,14 @@
 
 use crate::lost_brokers::LostBrokers;
 use metadata::image::MetadataImage;
-use metadata::image::{ConfigResource, ResourceKind};
+use metadata::image::{ConfigResource, NO_LEADER, ResourceKind};
 use net::peer::ExpectedNode;
 use net::sharded::Sharded;
 use net::timers::Timers;
 use net::transport::Address;
 use protocol::ids::{BrokerId, Offset};
 use protocol::sync::lock;
+use protocol::topic::TopicIdPartition;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::sync::{Arc, Mutex};
 use tokio::select;
@@ -48,6 +49,12 @@ impl Published {
         let resource = ConfigResource { kind: ResourceKind::GROUP, name: group.to_owned() };
         let own = self.image.configs().of(&resource);
         move |name| own?.get(name).map(String::as_str)
+    }
+
+    /// The leader of a partition, if the partition exists and has a leader.
+    pub fn leader_of(&self, id: TopicIdPartition) -> Option<BrokerId> {
+        let leader = self.image.topics().partition(id.topic_id, id.partition)?.leader;
+        (leader != NO_LEADER).then_some(BrokerId(leader))
     }
 
     /// The address of a broker on a listener.

@@ -2,16 +2,15 @@
 //!
 //! Invariant: the state changes only by the replay. A write is complete when it has been replayed.
 
+use protocol::topic::TopicIdPartition;
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 use std::time::Duration;
 
 use protocol::compression::Compressor;
-use protocol::generated::ProduceRequest;
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::ids::{BrokerId, Offset};
+use protocol::ids::Offset;
 use protocol::records::{BatchBuilder, BatchTemplate, NewRecord};
 use protocol::topic_names::REMOTE_LOG_METADATA;
-use protocol::wire::{Records, Writer};
+use protocol::wire::Writer;
 use protocol::{Backoff, ErrorCode, Uuid};
 use tier::{
     Damage, PartitionName, RemoteMetadata, RemotePartition, RemoteSegment, SegmentState,
@@ -26,7 +25,6 @@ use partitions::{Download, LocalPartition, Unavailable};
 
 pub(super) const BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
 pub(super) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(15);
-const PRODUCE_TIMEOUT_MS: i32 = 10_000;
 
 pub(super) struct MetadataTopic {
     state: RwLock<Replayed>,
@@ -180,38 +178,10 @@ impl RemoteLog {
     }
 
     async fn produce(&self, index: usize, batch: &[u8]) -> Result<Offset, ErrorCode> {
-        let (index, topic_id) = (index as i32, self.topic.read().metadata.topic_id);
-        let leader = self
-            .parts
-            .metadata
-            .current()
-            .image
-            .topics()
-            .partition(topic_id, index)
-            .map(|it| it.leader);
-        let leader = leader.filter(|id| *id >= 0).ok_or(ErrorCode::LEADER_NOT_AVAILABLE)?;
-        let data = PartitionProduceData { index, records: Some(Records::Inline(batch)) };
-        let topic = TopicProduceData {
-            name: REMOTE_LOG_METADATA.into(),
-            topic_id,
-            partition_data: vec![data],
+        let id = TopicIdPartition {
+            topic_id: self.topic.read().metadata.topic_id,
+            partition: index as i32,
         };
-        let request = ProduceRequest {
-            acks: -1,
-            timeout_ms: PRODUCE_TIMEOUT_MS,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
-        };
-        let response =
-            self.topic.writers.ask(BrokerId(leader), RESPONSE_TIMEOUT, |_| request).await;
-        let result = response.ok().and_then(|response| {
-            let response = response.decode().ok()?;
-            let result = response.responses.first()?.partition_responses.first()?;
-            Some((result.error_code, Offset(result.base_offset)))
-        });
-        match result.ok_or(ErrorCode::NETWORK_EXCEPTION)? {
-            (ErrorCode::NONE, base_offset) => Ok(base_offset),
-            (error, _) => Err(error),
-        }
+        self.topic.writers.produce(REMOTE_LOG_METADATA, id, batch).await
     }
 }

@@ -12,19 +12,18 @@ use std::time::Duration;
 
 use coordinator::GroupId;
 use coordinator::share_state::{SharePartitionKey, StateRequest, StateResult};
-use metadata::image::NO_LEADER;
 use metadata::topic_names::SHARE_GROUP_STATE;
 use protocol::ids::BrokerId;
 use protocol::sync::lock;
 use protocol::{Backoff, ErrorCode, Uuid};
 use tokio::select;
-use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender};
 use tokio::sync::oneshot;
 use tokio::task::JoinSet;
 
 use super::state_messages::{self, Kind, Requests};
 use crate::coordinators::share_state::ShareCoordinators;
-use context::broker_peers::BrokerPeers;
+use crate::route::Route;
+use context::broker_peers::{BrokerPeers, Queue, Rounds};
 use context::environment::Environment;
 use context::metadata_cache::{MetadataCache, Published};
 
@@ -43,17 +42,10 @@ pub struct StateClient {
     coordinators: Arc<ShareCoordinators>,
     /// Each queue has a sibling of these.
     peers: BrokerPeers,
-    /// For each partition of `__share_group_state`, its last remote leader and the queue for it.
-    queues: Mutex<BTreeMap<i32, (BrokerId, UnboundedSender<Queued>)>>,
+    /// Each partition of `__share_group_state` has a queue for its last remote leader.
+    rounds: Rounds<Route, Queued>,
     /// The brokers that have not returned a result since a delivery timed out waiting for them.
     late_brokers: Mutex<BTreeSet<BrokerId>>,
-}
-
-/// A partition of `__share_group_state` and its leader.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Route {
-    partition: i32,
-    leader: BrokerId,
 }
 
 /// A request for another broker. Dropping it makes its sender retry.
@@ -75,7 +67,7 @@ impl StateClient {
             metadata: Arc::clone(metadata),
             coordinators: Arc::clone(coordinators),
             peers,
-            queues: Mutex::default(),
+            rounds: Rounds::default(),
             late_brokers: Mutex::default(),
         })
     }
@@ -166,27 +158,23 @@ impl StateClient {
 
     fn enqueue(
         &self,
-        Route { partition, leader }: Route,
+        route: Route,
         key: SharePartitionKey,
         request: StateRequest,
     ) -> oneshot::Receiver<StateResult> {
         let (sender, result) = oneshot::channel();
-        let mut queues = lock(&self.queues);
-        if queues.get(&partition).is_none_or(|(broker, _)| *broker != leader) {
-            let (queue, queued) = mpsc::unbounded_channel();
-            tokio::spawn(serve_queue(self.peers.sibling(), leader, queued));
-            queues.insert(partition, (leader, queue));
+        if let Some(queue) = self.rounds.add(route, (key, request, sender)) {
+            self.rounds.retain(|other| other.partition != route.partition || *other == route);
+            tokio::spawn(serve_queue(self.peers.sibling(), route.leader, queue));
         }
-        // The task ends only after its queue is dropped.
-        let _ = queues[&partition].1.send((key, request, sender));
         result
     }
 }
 
 /// Sends the queued requests to a broker, in one message for each group and kind of request.
-async fn serve_queue(peers: BrokerPeers, broker: BrokerId, mut queue: UnboundedReceiver<Queued>) {
+async fn serve_queue(peers: BrokerPeers, broker: BrokerId, mut queue: Queue<Queued>) {
     let (mut queued, mut connections) = (Vec::new(), vec![Arc::new(peers)]);
-    while queue.recv_many(&mut queued, usize::MAX).await > 0 {
+    while queue.next_round(&mut queued).await {
         let mut groups: BTreeMap<GroupId, Messages> = BTreeMap::new();
         for (key, request, sender) in queued.drain(..) {
             let message =
@@ -234,11 +222,7 @@ async fn send_messages(
 }
 
 fn route_of(published: &Published, coordinator_key: &str) -> Option<Route> {
-    let partitions = &published.image.topics().by_name(SHARE_GROUP_STATE)?.partitions;
-    let count = i32::try_from(partitions.len()).ok().filter(|count| *count > 0)?;
-    let partition = coordinator::partition_for(coordinator_key, count);
-    let leader = partitions.get(&partition)?.leader;
-    (leader != NO_LEADER).then_some(Route { partition, leader: BrokerId(leader) })
+    Route::find(published, SHARE_GROUP_STATE, coordinator_key)
 }
 
 /// A coordinator whose metadata lag behind does not know a new topic yet.

@@ -29,12 +29,12 @@ use protocol::records::TransactionResult;
 use protocol::sync::lock;
 use protocol::{Backoff, ErrorCode};
 use tokio::runtime::Handle;
-use tokio::sync::mpsc::{self, UnboundedReceiver, UnboundedSender, WeakUnboundedSender};
+use tokio::sync::mpsc::WeakUnboundedSender;
 use tracing::warn;
 
 use super::command::Command;
 use super::settings::TransactionsSettings;
-use context::broker_peers::BrokerPeers;
+use context::broker_peers::{BrokerPeers, Rounds};
 use context::environment::Environment;
 use context::metadata_cache::{MetadataCache, Published};
 
@@ -61,8 +61,7 @@ pub struct MarkerWriter {
 #[derive(Debug)]
 struct Lane {
     peers: BrokerPeers,
-    /// The queue of each broker that was ever asked.
-    queues: Mutex<BTreeMap<BrokerId, UnboundedSender<Unmarked>>>,
+    rounds: Rounds<BrokerId, Unmarked>,
 }
 
 /// The lane of a partition.
@@ -139,7 +138,7 @@ impl MarkerWriter {
         let listener = &settings.inter_broker_listener;
         let lane = |purpose: &str| Lane {
             peers: BrokerPeers::new(connector, metadata, listener, settings.broker_id, purpose),
-            queues: Mutex::default(),
+            rounds: Rounds::default(),
         };
         Self {
             environment: environment.clone(),
@@ -212,23 +211,16 @@ impl MarkerWriter {
     }
 
     fn enqueue(self: &Arc<Self>, leader: BrokerId, pace: Pace, unmarked: Unmarked) {
-        let mut queues = lock(&self.lane(pace).queues);
-        let queue = queues.entry(leader).or_insert_with(|| {
-            let (queue, queued) = mpsc::unbounded_channel();
-            let writer = Arc::downgrade(self);
-            self.runtime.spawn(async move {
-                let mut queued: UnboundedReceiver<Unmarked> = queued;
-                let mut batch = Vec::new();
-                while queued.recv_many(&mut batch, usize::MAX).await > 0 {
-                    // The node may be about to end.
-                    let Some(writer) = writer.upgrade() else { return };
-                    writer.ask(leader, pace, std::mem::take(&mut batch)).await;
-                }
-            });
-            queue
+        let Some(mut queue) = self.lane(pace).rounds.add(leader, unmarked) else { return };
+        let writer = Arc::downgrade(self);
+        self.runtime.spawn(async move {
+            let mut round = Vec::new();
+            while queue.next_round(&mut round).await {
+                // The node may be about to end.
+                let Some(writer) = writer.upgrade() else { return };
+                writer.ask(leader, pace, std::mem::take(&mut round)).await;
+            }
         });
-        // The task ends after the writer only.
-        let _ = queue.send(unmarked);
     }
 
     /// Asks a broker for markers, and deals with those that it has not written.

@@ -15,6 +15,7 @@
 mod questions;
 mod support;
 
+use crate::route::Route;
 use protocol::topic::NamedPartition;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,7 +23,6 @@ use std::time::Duration;
 
 use config::BrokerConfig;
 use coordinator::transactions::Producer;
-use metadata::image::MetadataImage;
 use net::connector::Connector;
 use protocol::ErrorCode;
 use protocol::ids::BrokerId;
@@ -46,7 +46,7 @@ pub struct TransactionMembership {
     environment: Environment,
     metadata: Arc<MetadataCache>,
     settings: Settings,
-    questions: Arc<Questions>,
+    questions: Questions,
     metrics: Arc<VerificationMetrics>,
 }
 
@@ -86,7 +86,7 @@ impl TransactionMembership {
                 retry_backoff: Duration::from_millis(transactions.add_partitions_backoff_ms),
                 retry_ms_max: transactions.add_partitions_backoff_ms_max.min(request_timeout_ms),
             },
-            questions: Arc::new(Questions::new(peers, Duration::from_millis(request_timeout_ms))),
+            questions: Questions::new(peers, Duration::from_millis(request_timeout_ms)),
             metrics: Arc::default(),
         }
     }
@@ -113,14 +113,14 @@ impl TransactionMembership {
 
     async fn ask(&self, question: &Question) -> Unconfirmed {
         let id = &question.transactional_id;
-        let Some(coordinator) = coordinator_of(&self.metadata.current().image, id) else {
+        let Some(coordinator) = coordinator_of(&self.metadata.current(), id) else {
             return question.refused(ErrorCode::COORDINATOR_NOT_AVAILABLE);
         };
         let (answer, unconfirmed) = oneshot::channel();
         self.questions.add(coordinator, Asked { question: question.clone(), answer });
         // A broker that has stopped answering has lost its office before the question times out.
         let is_replaced =
-            |published: &Published| coordinator_of(&published.image, id) != Some(coordinator);
+            |published: &Published| coordinator_of(published, id) != Some(coordinator);
         let unconfirmed = tokio::select! {
             biased;
             // The sender is only dropped when the node stops.
@@ -132,12 +132,8 @@ impl TransactionMembership {
 }
 
 /// The leader of the partition of `__transaction_state` that has the transactional id.
-fn coordinator_of(image: &MetadataImage, transactional_id: &str) -> Option<BrokerId> {
-    let topic = image.topics().by_name(TRANSACTION_STATE)?;
-    let count = i32::try_from(topic.partitions.len()).ok().filter(|count| *count > 0)?;
-    let partition = coordinator::partition_for(transactional_id, count);
-    let leader = topic.partitions.get(&partition)?.leader;
-    (leader >= 0).then_some(BrokerId(leader))
+fn coordinator_of(published: &Published, transactional_id: &str) -> Option<BrokerId> {
+    Route::find(published, TRANSACTION_STATE, transactional_id).map(|route| route.leader)
 }
 
 impl Question {

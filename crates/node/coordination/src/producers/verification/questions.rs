@@ -4,9 +4,8 @@
 //! Invariant: whoever waits gets an answer, also when the coordinator gives none.
 
 use protocol::topic::by_topic;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::mem;
-use std::sync::{Arc, Mutex};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -16,19 +15,22 @@ use protocol::generated::add_partitions_to_txn_request::{
 use protocol::generated::add_partitions_to_txn_response::AddPartitionsToTxnResult;
 use protocol::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use protocol::ids::BrokerId;
-use protocol::sync::lock;
 use tokio::sync::oneshot;
 use tracing::debug;
 
 use super::{Question, Unconfirmed};
-use context::broker_peers::{BrokerPeerError, BrokerPeers};
+use context::broker_peers::{BrokerPeerError, BrokerPeers, Queue, Rounds};
 
 #[derive(Debug)]
 pub(super) struct Questions {
+    client: Arc<Client>,
+    rounds: Rounds<BrokerId, Asked>,
+}
+
+#[derive(Debug)]
+struct Client {
     peers: BrokerPeers,
     timeout: Duration,
-    /// The questions that wait for each broker that is being asked.
-    waiting: Mutex<BTreeMap<BrokerId, VecDeque<Asked>>>,
 }
 
 /// A question, and who waits for the answer.
@@ -40,24 +42,26 @@ pub(super) struct Asked {
 
 impl Questions {
     pub(super) fn new(peers: BrokerPeers, timeout: Duration) -> Self {
-        Self { peers, timeout, waiting: Mutex::default() }
+        Self { client: Arc::new(Client { peers, timeout }), rounds: Rounds::default() }
     }
 
     /// Adds a question for a broker, which is asked as soon as it has answered the last request.
-    pub(super) fn add(self: &Arc<Self>, broker: BrokerId, asked: Asked) {
-        let mut all = lock(&self.waiting);
-        if let Some(waiting) = all.get_mut(&broker) {
-            waiting.push_back(asked);
-            return;
+    pub(super) fn add(&self, broker: BrokerId, asked: Asked) {
+        if let Some(queue) = self.rounds.add(broker, asked) {
+            tokio::spawn(Arc::clone(&self.client).serve(broker, queue));
         }
-        all.insert(broker, VecDeque::from([asked]));
-        drop(all);
-        tokio::spawn(Arc::clone(self).ask(broker));
     }
+}
 
-    /// Asks a broker until nobody has another question for it.
-    async fn ask(self: Arc<Self>, broker: BrokerId) {
-        while let Some(together) = self.take(broker) {
+impl Client {
+    async fn serve(self: Arc<Self>, broker: BrokerId, mut queue: Queue<Asked>) {
+        let mut round = Vec::new();
+        while queue.next_round(&mut round).await {
+            // A response names each transactional id once, so a second question of an id waits.
+            let mut ids = BTreeSet::new();
+            let is_first =
+                |asked: &mut Asked| ids.insert(Arc::clone(&asked.question.transactional_id));
+            let together: Vec<Asked> = round.extract_if(.., is_first).collect();
             let questions = together.iter().map(|asked| &asked.question);
             let answers = self.ask_once(broker, questions.collect()).await;
             for (asked, unconfirmed) in together.into_iter().zip(answers) {
@@ -65,25 +69,6 @@ impl Questions {
                 let _ = asked.answer.send(unconfirmed);
             }
         }
-    }
-
-    /// Takes the questions that can be asked together: one for each transactional id. None, and the
-    /// broker's queue is removed, if there are no questions.
-    fn take(&self, broker: BrokerId) -> Option<Vec<Asked>> {
-        let mut all = lock(&self.waiting);
-        let waiting = all.get_mut(&broker)?;
-        let (mut together, mut ids) = (Vec::new(), BTreeSet::new());
-        for asked in mem::take(waiting) {
-            match ids.insert(Arc::clone(&asked.question.transactional_id)) {
-                true => together.push(asked),
-                false => waiting.push_back(asked),
-            }
-        }
-        if together.is_empty() {
-            all.remove(&broker);
-            return None;
-        }
-        Some(together)
     }
 
     /// The answers to questions, in their order.

@@ -6,14 +6,12 @@ use std::time::Duration;
 
 use config::{DEAD_LETTERS_ENABLE, DeadLetterTopic};
 use coordinator::GroupId;
-use metadata::image::{ConfigResource, NO_LEADER};
+use metadata::image::ConfigResource;
+use protocol::ErrorCode;
+use protocol::generated::CreateTopicsRequest;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use protocol::generated::produce_request::{PartitionProduceData, TopicProduceData};
-use protocol::generated::{CreateTopicsRequest, ProduceRequest};
 use protocol::ids::BrokerId;
-use protocol::topic::TopicPartition;
-use protocol::wire::Records;
-use protocol::{ErrorCode, Uuid};
+use protocol::topic::{TopicIdPartition, TopicPartition};
 
 use context::broker_peers::BrokerPeers;
 use context::effective_config::EffectiveConfig;
@@ -33,9 +31,7 @@ pub(crate) struct DeadLetterTopics {
 /// The partition for the dead letters of a share partition.
 pub(super) struct Destination {
     name: String,
-    topic_id: Uuid,
-    partition: i32,
-    leader: BrokerId,
+    id: TopicIdPartition,
     pub(super) copies_records: bool,
     /// The topic's `max.message.bytes`.
     pub(super) batch_bytes_max: usize,
@@ -71,15 +67,14 @@ impl DeadLetterTopics {
         };
         let count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
         let partition = source.partition.checked_rem(count).unwrap_or(0);
-        let leader = topic.partitions.get(&partition).map(|it| it.leader);
-        let leader = leader.filter(|id| *id != NO_LEADER);
-        let leader = leader.ok_or_else(|| Failure::of(name, ErrorCode::LEADER_NOT_AVAILABLE))?;
+        let id = TopicIdPartition { topic_id: topic.id, partition };
+        published
+            .leader_of(id)
+            .ok_or_else(|| Failure::of(name, ErrorCode::LEADER_NOT_AVAILABLE))?;
         let log = config.config().topic_config(own.into_iter().flatten()).log;
         Ok(Destination {
             name: name.to_owned(),
-            topic_id: topic.id,
-            partition,
-            leader: BrokerId(leader),
+            id,
             copies_records,
             batch_bytes_max: log.max_message_bytes.min(log.segment_bytes) as usize,
         })
@@ -91,24 +86,7 @@ impl DeadLetterTopics {
         to: &Destination,
         batch: &[u8],
     ) -> Result<Option<String>, Failure> {
-        let data =
-            PartitionProduceData { index: to.partition, records: Some(Records::Inline(batch)) };
-        let topic = TopicProduceData {
-            name: to.name.as_str().into(),
-            topic_id: to.topic_id,
-            partition_data: vec![data],
-        };
-        let request = ProduceRequest {
-            acks: -1,
-            timeout_ms: REQUEST_TIMEOUT_MS,
-            topic_data: vec![topic],
-            ..ProduceRequest::default()
-        };
-        let response = self.peers.ask(to.leader, RESPONSE_TIMEOUT, |_| request).await.ok();
-        let error_code = response.and_then(|response| {
-            Some(response.decode().ok()?.responses.first()?.partition_responses.first()?.error_code)
-        });
-        match error_code.unwrap_or(ErrorCode::NETWORK_EXCEPTION) {
+        match self.peers.produce(&to.name, to.id, batch).await.err().unwrap_or(ErrorCode::NONE) {
             ErrorCode::NONE => Ok(None),
             error_code @ (ErrorCode::CORRUPT_MESSAGE
             | ErrorCode::INVALID_RECORD

@@ -1,10 +1,16 @@
-//! Brokers of the cluster as this one asks them in its own name, one connection to each.
+//! The broker as a client of the brokers in its cluster, itself included: one connection to each
+//! broker, writes to the leader of a partition, and requests that are batched in [`Rounds`].
 //!
-//! Not the job of this module: what is asked, sending a request again, and replication, whose
-//! fetchers have connections of their own.
+//! The caller decides whether to retry, because only the caller knows whether a request may be
+//! repeated. Replication does not use this module: each fetcher has its own connection.
 //!
 //! A broker answers the requests of a connection in their order. What may wait there for long, such
 //! as for replicas, gets a [`BrokerPeers`] of its own.
+
+mod produce;
+mod rounds;
+
+pub use rounds::{Queue, Rounds};
 
 use crate::metadata_cache::MetadataCache;
 use net::connector::Connector;
