@@ -3,6 +3,7 @@
 //! - DESCRIBE on the group, and on each topic that its members have.
 //! - A group that is named several times is described once; Kafka describes it each time.
 
+use crate::api::group_types::GroupType;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -15,7 +16,6 @@ use protocol::generated::{ShareGroupDescribeRequest, ShareGroupDescribeResponse}
 
 use super::consumer_group_describe::TOPICS_HIDDEN;
 use super::coordinated::later;
-use super::share_groups::check_group;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -25,7 +25,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let (context, throttle_time_ms) = (call.context.clone(), call.throttle_time_ms());
     let (mut groups, mut pending) = (Vec::new(), Vec::new());
     for id in request.group_ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>() {
-        let error_code = match check_group(&broker, &context, Operation::Describe, &id) {
+        let error_code = match GroupType::Share.check(&broker, &context, Operation::Describe, &id) {
             Err(error_code) => error_code,
             Ok(()) if id.is_empty() => ErrorCode::INVALID_GROUP_ID,
             Ok(()) => {

@@ -12,6 +12,7 @@ mod acquiring;
 #[path = "78_share_fetch/response.rs"]
 mod response;
 
+use super::share_sessions::acknowledgements_of;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
@@ -20,7 +21,6 @@ use config::ShareGroupSettings;
 use net::server::Handled;
 use protocol::ErrorCode;
 use protocol::generated::{ShareFetchRequest, ShareFetchResponse};
-use replica::share::Acknowledgement;
 use storage::directories::TopicIdPartition;
 
 use super::share_groups::{check_member, settings_of, warn_of_unused_dead_letter_topic};
@@ -39,7 +39,7 @@ const UNKNOWN_COUNT_MAX: usize = 1_000;
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: ShareFetchRequest<'_> = call.decode()?;
     let wait = Duration::from_millis(u64::try_from(request.max_wait_ms).unwrap_or(0));
-    let acknowledgements = acknowledgements_of(&request);
+    let acknowledgements = acknowledgements_of!(request, keeps_empty: false);
     let session = match session_of(&broker, &call, &request, &acknowledgements) {
         Ok(session) => session,
         Err(error_code) => return Ok(refuse(&broker, &call, error_code, wait)),
@@ -72,23 +72,6 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         fetch.await_leases().await;
         fetch.respond(acknowledged)
     }))
-}
-
-fn acknowledgements_of(request: &ShareFetchRequest<'_>) -> Acknowledgements {
-    let mut acknowledgements = Acknowledgements::default();
-    for topic in &request.topics {
-        for entry in topic.partitions.iter().filter(|it| !it.acknowledgement_batches.is_empty()) {
-            let id =
-                TopicIdPartition { topic_id: topic.topic_id, partition: entry.partition_index };
-            let batches = entry.acknowledgement_batches.iter().map(|it| Acknowledgement {
-                first_offset: it.first_offset,
-                last_offset: it.last_offset,
-                types: it.acknowledge_types.clone(),
-            });
-            acknowledgements.add(id, batches);
-        }
-    }
-    acknowledgements
 }
 
 /// Checks a request, and opens or resumes its session.

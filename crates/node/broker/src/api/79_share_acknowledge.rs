@@ -3,6 +3,7 @@
 //! - READ on the group and on each topic.
 //! - The response waits until the acknowledgements are stored.
 
+use super::share_sessions::acknowledgements_of;
 use protocol::topic::by_topic;
 use std::sync::Arc;
 
@@ -12,12 +13,11 @@ use protocol::generated::share_acknowledge_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareAcknowledgeTopicResponse,
 };
 use protocol::generated::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
-use replica::share::Acknowledgement;
 use storage::directories::TopicIdPartition;
 
 use super::leader_hints::LeaderHints;
 use super::share_groups::{check_member, settings_of};
-use super::share_sessions::{Acknowledgements, Resolver, leader_hint};
+use super::share_sessions::{Resolver, leader_hint};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
 use coordination::shares::{AcknowledgeFailure, FINAL_EPOCH, INITIAL_EPOCH, Session};
@@ -34,7 +34,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     };
     let settings = settings_of(&broker, request.group_id.as_deref().unwrap_or_default());
     let mut resolver = Resolver::new(&broker, &call.context);
-    let acknowledged = acknowledgements_of(&request).apply(
+    let acknowledged = acknowledgements_of!(request, keeps_empty: true).apply(
         &mut resolver,
         &session,
         &settings,
@@ -83,23 +83,6 @@ fn session_of(
         INITIAL_EPOCH => Err(ErrorCode::INVALID_SHARE_SESSION_EPOCH),
         epoch => broker.shares.sessions.resume(group, member, epoch),
     }
-}
-
-fn acknowledgements_of(request: &ShareAcknowledgeRequest<'_>) -> Acknowledgements {
-    let mut acknowledgements = Acknowledgements::default();
-    for topic in &request.topics {
-        for entry in &topic.partitions {
-            let id =
-                TopicIdPartition { topic_id: topic.topic_id, partition: entry.partition_index };
-            let batches = entry.acknowledgement_batches.iter().map(|it| Acknowledgement {
-                first_offset: it.first_offset,
-                last_offset: it.last_offset,
-                types: it.acknowledge_types.clone(),
-            });
-            acknowledgements.add(id, batches);
-        }
-    }
-    acknowledgements
 }
 
 fn entry_of(

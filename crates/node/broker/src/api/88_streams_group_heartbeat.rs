@@ -5,6 +5,7 @@
 //! - Missing internal topics are created in the name of the client. The response does not wait for
 //!   that, and has the reason why an earlier attempt has failed.
 
+use crate::api::group_types::GroupType;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -22,7 +23,6 @@ use protocol::topic_names::is_internal;
 use protocol::wire::{Message, Reader};
 
 use super::coordinated::{ask, later};
-use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -64,7 +64,7 @@ fn check(
     context: &RequestContext,
     request: &StreamsGroupHeartbeatRequest<'_>,
 ) -> Result<(), GroupError> {
-    check_group(broker, context, Operation::Read, &request.group_id)?;
+    GroupType::Streams.check(broker, context, Operation::Read, &request.group_id)?;
     let topics = request.topology.iter().flat_map(|it| &it.subtopologies).flat_map(|it| {
         let internal = it.repartition_source_topics.iter().chain(&it.state_changelog_topics);
         it.source_topics

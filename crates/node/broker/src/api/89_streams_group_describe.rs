@@ -4,6 +4,7 @@
 //! - DESCRIBE on the group, and on each topic of its topology and of the description.
 //! - A group that is named several times is described once; Kafka describes it each time.
 
+use crate::api::group_types::GroupType;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -14,7 +15,6 @@ use protocol::generated::streams_group_describe_response::DescribedGroup;
 use protocol::generated::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
 
 use super::coordinated::later;
-use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -32,7 +32,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     } = request;
     let (mut groups, mut pending) = (Vec::new(), Vec::new());
     for id in request.group_ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>() {
-        let error_code = match check_group(&broker, &context, Operation::Describe, &id) {
+        let error_code = match GroupType::Streams.check(&broker, &context, Operation::Describe, &id)
+        {
             Err(error_code) => error_code,
             Ok(()) if id.is_empty() => ErrorCode::INVALID_GROUP_ID,
             Ok(()) => {

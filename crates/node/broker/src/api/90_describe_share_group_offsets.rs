@@ -7,6 +7,7 @@
 //! - A share coordinator that does not respond gives an error. Kafka reports no start offset then.
 //! - With `OnlyWindows`, the response has only the windows that this broker serves.
 
+use crate::api::group_types::GroupType;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
@@ -31,7 +32,7 @@ use protocol::{ErrorCode, Uuid};
 use tokio::sync::oneshot::error::RecvError;
 
 use super::coordinated::later;
-use super::share_groups::{check_group, message_of};
+use super::share_groups::message_of;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -93,7 +94,7 @@ fn describe_windows(
     id: &GroupId,
 ) -> GroupEntry<'static> {
     let mut entry = GroupEntry { group_id: id.to_string().into(), ..GroupEntry::default() };
-    match check_group(broker, context, Operation::Describe, id.as_str()) {
+    match GroupType::Share.check(broker, context, Operation::Describe, id.as_str()) {
         Ok(()) => entry.windows = broker.shares.windows(id),
         Err(error_code) => entry.error_code = error_code,
     }
@@ -110,7 +111,7 @@ async fn select(
     id: &GroupId,
     requested: Option<Selection>,
 ) -> Result<Result<Selection, ErrorCode>, RecvError> {
-    let checked = check_group(broker, context, Operation::Describe, id.as_str());
+    let checked = GroupType::Share.check(broker, context, Operation::Describe, id.as_str());
     if checked.is_err() || requested.is_some() {
         return Ok(checked.map(|()| requested.unwrap_or_default()));
     }

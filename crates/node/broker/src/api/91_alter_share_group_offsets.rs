@@ -5,6 +5,7 @@
 //! - A partition that is named several times counts once, with its last offset.
 //! - A negative offset is INVALID_REQUEST; Kafka stores it.
 
+use crate::api::group_types::GroupType;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -17,7 +18,7 @@ use protocol::generated::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsR
 use protocol::{ErrorCode, Uuid};
 
 use super::coordinated::later;
-use super::share_groups::{change_state, check_group, message_of};
+use super::share_groups::{change_state, message_of};
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -31,7 +32,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         throttle_time_ms: call.throttle_time_ms(),
         ..Default::default()
     };
-    if let Err(error_code) = check_group(&broker, &call.context, Operation::Read, &request.group_id)
+    if let Err(error_code) =
+        GroupType::Share.check(&broker, &call.context, Operation::Read, &request.group_id)
     {
         let error_message = message_of(error_code);
         return call.answer(&AlterShareGroupOffsetsResponse { error_code, error_message, ..base });

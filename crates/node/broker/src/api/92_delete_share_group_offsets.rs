@@ -4,6 +4,7 @@
 //! - DELETE on the group, and READ on each topic.
 //! - A topic that is named several times counts once.
 
+use crate::api::group_types::GroupType;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -13,7 +14,7 @@ use protocol::generated::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffset
 use protocol::{ErrorCode, Uuid};
 
 use super::coordinated::later;
-use super::share_groups::{change_state, check_group, message_of};
+use super::share_groups::{change_state, message_of};
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
@@ -27,7 +28,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         ..Default::default()
     };
     if let Err(error_code) =
-        check_group(&broker, &call.context, Operation::Delete, &request.group_id)
+        GroupType::Share.check(&broker, &call.context, Operation::Delete, &request.group_id)
     {
         let error_message = message_of(error_code);
         return call.answer(&DeleteShareGroupOffsetsResponse { error_code, error_message, ..base });

@@ -4,6 +4,7 @@
 //! - READ on the group.
 //! - It needs no plugin. Without one, Kafka responds with UNSUPPORTED_VERSION.
 
+use crate::api::group_types::GroupType;
 use std::sync::Arc;
 
 use coordinator::GroupError;
@@ -15,7 +16,6 @@ use protocol::generated::{
 use protocol::wire::{Message, Reader};
 
 use super::coordinated::{ask, later};
-use super::streams_groups::check_group;
 use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::Operation;
@@ -24,7 +24,8 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let request: UpdateRequest<'_> = call.decode()?;
     let mut response =
         UpdateResponse { throttle_time_ms: call.throttle_time_ms(), ..Default::default() };
-    if let Err(error_code) = check_group(&broker, &call.context, Operation::Read, &request.group_id)
+    if let Err(error_code) =
+        GroupType::Streams.check(&broker, &call.context, Operation::Read, &request.group_id)
     {
         return call.answer(&UpdateResponse { error_code, ..response });
     }

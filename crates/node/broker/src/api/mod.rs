@@ -97,6 +97,7 @@ mod forwarded;
 mod forwarding;
 #[path = "71_get_telemetry_subscriptions.rs"]
 mod get_telemetry_subscriptions;
+mod group_types;
 mod handling;
 #[path = "12_heartbeat.rs"]
 mod heartbeat;
@@ -166,7 +167,6 @@ mod streams_group_describe;
 mod streams_group_heartbeat;
 #[path = "93_streams_group_topology_description_update.rs"]
 mod streams_group_topology_description_update;
-mod streams_groups;
 #[path = "14_sync_group.rs"]
 mod sync_group;
 mod transactional;

@@ -1,6 +1,7 @@
 //! The common parts of requests for share groups: the feature level, the settings of a group,
 //! and changes of its state at the share coordinators.
 
+use crate::api::group_types::GroupType;
 use std::borrow::Cow;
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ use tracing::warn;
 
 use super::coordinated::own;
 use crate::broker::Broker;
-use context::authorisation::{Operation, Resource};
+use context::authorisation::Operation;
 
 /// The level of `share.version`.
 const FIRST_WITH_DEAD_LETTERS: i16 = 2;
@@ -28,30 +29,14 @@ const MEMBER_ID_LENGTH_MAX: usize = 36;
 /// The result of each request of a state change, unless the group coordinator refused the change.
 pub(super) type Changed = Result<Vec<(SharePartitionKey, ErrorCode)>, GroupError>;
 
-/// Checks that `share.version` enables share groups, and that the client may use this one.
-pub(super) fn check_group(
-    broker: &Broker,
-    context: &RequestContext,
-    operation: Operation,
-    group: &str,
-) -> Result<(), ErrorCode> {
-    if broker.metadata.current().image.features().level(SHARE_VERSION) == 0 {
-        Err(ErrorCode::UNSUPPORTED_VERSION)
-    } else if broker.authorise(context, operation, Resource::Group(group)) {
-        Ok(())
-    } else {
-        Err(ErrorCode::GROUP_AUTHORIZATION_FAILED)
-    }
-}
-
-/// As [`check_group`], for the request of a member.
+/// Checks the group and the member id in the request of a member.
 pub(super) fn check_member(
     broker: &Broker,
     context: &RequestContext,
     group: &str,
     member: &str,
 ) -> Result<(), ErrorCode> {
-    check_group(broker, context, Operation::Read, group)?;
+    GroupType::Share.check(broker, context, Operation::Read, group)?;
     let is_valid = (1..=MEMBER_ID_LENGTH_MAX).contains(&member.encode_utf16().count());
     is_valid.then_some(()).ok_or(ErrorCode::INVALID_REQUEST)
 }

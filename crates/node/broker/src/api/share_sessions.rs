@@ -28,6 +28,31 @@ pub(super) struct Resolver<'a> {
     readable: BTreeMap<Uuid, bool>,
 }
 
+/// Collects the [`Acknowledgements`] of a ShareFetch or a ShareAcknowledge request, whose generated
+/// types differ. With `$keeps_empty`, a partition without acknowledgements also gets a result.
+macro_rules! acknowledgements_of {
+    ($request:expr, keeps_empty: $keeps_empty:expr) => {{
+        let mut all = $crate::api::share_sessions::Acknowledgements::default();
+        for topic in &$request.topics {
+            for entry in &topic.partitions {
+                let (topic_id, partition) = (topic.topic_id, entry.partition_index);
+                let batches = entry.acknowledgement_batches.iter().map(|batch| {
+                    replica::share::Acknowledgement {
+                        first_offset: batch.first_offset,
+                        last_offset: batch.last_offset,
+                        types: batch.acknowledge_types.clone(),
+                    }
+                });
+                if $keeps_empty || batches.len() > 0 {
+                    all.add(protocol::topic::TopicIdPartition { topic_id, partition }, batches);
+                }
+            }
+        }
+        all
+    }};
+}
+pub(super) use acknowledgements_of;
+
 impl Acknowledgements {
     pub(super) fn add(&mut self, id: TopicIdPartition, all: impl Iterator<Item = Acknowledgement>) {
         self.0.entry(id).or_default().extend(all);

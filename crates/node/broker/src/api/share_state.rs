@@ -79,6 +79,33 @@ pub(super) fn execute<E: 'static, M: Message<'static> + 'static>(
     })
 }
 
+/// Executes a request whose results are only error codes (keys 83, 85 and 86). `$convert` turns a
+/// partition's entry into its [`StateRequest`], and the remaining arguments are generated types.
+macro_rules! execute_change {
+    ($broker:expr, $call:expr, $request:expr, $convert:expr,
+     $response:ident, $topic:ident, $partition:ident) => {{
+        let topics = $request.topics.iter().map(|topic| {
+            let indexes = topic.partitions.iter().map(|entry| entry.partition);
+            (topic.topic_id, indexes.zip(topic.partitions.iter().map($convert)).collect())
+        });
+        $crate::api::share_state::execute(
+            &$broker,
+            &$call,
+            (&$request.group_id, topics.collect()),
+            |partition, error_code, _| $partition {
+                partition,
+                error_code,
+                error_message: $crate::api::share_groups::message_of(error_code),
+            },
+            |topics| {
+                let topic = |(topic_id, partitions)| $topic { topic_id, partitions };
+                $response { results: topics.into_iter().map(topic).collect() }
+            },
+        )
+    }};
+}
+pub(super) use execute_change;
+
 const fn unknown_partition_error(partition: i32) -> ErrorCode {
     if partition < 0 { ErrorCode::INVALID_REQUEST } else { ErrorCode::UNKNOWN_TOPIC_OR_PARTITION }
 }

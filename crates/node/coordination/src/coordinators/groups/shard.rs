@@ -9,16 +9,16 @@ use coordinator::{
     AppendId, Completed, Coordinator, Effects, GroupId, PatternFailure, Record, ReplayError,
     Response, TopicName,
 };
-use protocol::ids::{LeaderEpoch, ProducerId};
+use protocol::Uuid;
+use protocol::ids::ProducerId;
 use protocol::records::TransactionResult;
 use protocol::time::Now;
-use protocol::{ErrorCode, Uuid};
 use tracing::warn;
 
 use super::command::Command;
 use super::gauges::EventCounters;
 use super::removed_members;
-use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
+use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, ShardEvent, Waiters};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
 pub(super) struct GroupShard {
@@ -76,8 +76,16 @@ impl CoordinatorShard for GroupShard {
         std::future::ready(())
     }
 
-    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_loaded(now, leader_epoch);
+    fn on_event(&mut self, now: Now, event: ShardEvent) -> Vec<ShardAppend> {
+        let effects = match event {
+            ShardEvent::Loaded(epoch) => self.coordinator.on_loaded(now, epoch),
+            ShardEvent::Committed(id) => self.coordinator.on_committed(now, id),
+            ShardEvent::AppendFailed(id, error) => {
+                self.coordinator.on_append_failed(now, id, error)
+            }
+            ShardEvent::Due => self.coordinator.expire(now),
+            ShardEvent::Unloaded => self.coordinator.on_unloaded(),
+        };
         self.dispatch(effects)
     }
 
@@ -115,32 +123,12 @@ impl CoordinatorShard for GroupShard {
         self.dispatch(effects)
     }
 
-    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_committed(now, id);
-        self.dispatch(effects)
-    }
-
-    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_append_failed(now, id, error);
-        self.dispatch(effects)
-    }
-
     fn key_of(&self, id: AppendId) -> Option<&str> {
         self.coordinator.group_of_append(id).map(GroupId::as_str)
     }
 
-    fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
-        let effects = self.coordinator.expire(now);
-        self.dispatch(effects)
-    }
-
     fn next_deadline_ms(&self) -> Option<u64> {
         self.coordinator.next_deadline_ms()
-    }
-
-    fn on_unloaded(&mut self) {
-        let effects = self.coordinator.on_unloaded();
-        self.dispatch(effects);
     }
 }
 

@@ -36,7 +36,7 @@ use partitions::{AppliedReplicas, ElectedReplica, LocalPartition, Partitions};
 use task::{ShardTask, TaskParts};
 
 pub(super) use replay::Replays;
-pub(super) use shard::{CoordinatorShard, ShardAppend};
+pub(super) use shard::{CoordinatorShard, ShardAppend, ShardEvent};
 pub(super) use waiters::Waiters;
 
 /// Runs shards of the type `S`. `G` holds the last values of a shard's gauges.

@@ -24,10 +24,12 @@ pub(crate) trait Replays {
 
     fn replay(&mut self, record: &Record, producer_id: ProducerId) -> Result<(), Self::Error>;
 
-    /// The records that are replayed from now on may not be committed.
-    fn begin_uncommitted_tail(&mut self);
+    /// The records that are replayed from now on may not be committed. A shard that opens only
+    /// when all records are committed ignores this call.
+    fn begin_uncommitted_tail(&mut self) {}
 
-    fn end_transaction(&mut self, producer_id: ProducerId, result: TransactionResult);
+    /// A shard without transactional records ignores this call.
+    fn end_transaction(&mut self, _producer_id: ProducerId, _result: TransactionResult) {}
 }
 
 /// Reasons why the log of a partition cannot be replayed.

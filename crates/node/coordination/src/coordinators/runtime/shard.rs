@@ -11,9 +11,9 @@ use storage::producer_state::TransactionGuard;
 
 use super::replay::Replays;
 
-/// The coordinator of one partition in one leader epoch. The runtime replays the log into it, calls
-/// [`Self::on_loaded`], and finally [`Self::on_unloaded`]. Commands arrive at any time, also before
-/// and after these two.
+/// The coordinator of one partition in one leader epoch. The runtime replays the log into it,
+/// reports [`ShardEvent::Loaded`], and finally [`ShardEvent::Unloaded`]. Commands arrive at any
+/// time, also before and after these two events.
 pub(crate) trait CoordinatorShard: Replays + Send + 'static {
     type Command: Send + 'static;
 
@@ -34,7 +34,7 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
     /// Completes when the shard has everything but its log that it needs to serve requests.
     fn ready(&self) -> impl Future<Output = ()> + Send + use<Self>;
 
-    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend>;
+    fn on_event(&mut self, now: Now, event: ShardEvent) -> Vec<ShardAppend>;
 
     /// The append that stands for the uncommitted end of the loaded log, if the shard opened with
     /// one.
@@ -47,26 +47,28 @@ pub(crate) trait CoordinatorShard: Replays + Send + 'static {
     /// An append is in the log from `offset` on, and not yet committed.
     fn on_appended(&mut self, _id: AppendId, _offset: Offset) {}
 
-    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend>;
-
-    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend>;
-
     /// The group id or transactional id of an uncommitted append, for log messages.
     fn key_of(&self, id: AppendId) -> Option<&str>;
 
-    /// Runs timers that are due, with a bound on the work; the rest stay due.
-    fn expire(&mut self, now: Now) -> Vec<ShardAppend>;
-
-    /// The offset below which the log can be deleted, if [`Self::expire`] has found one.
+    /// The offset below which the log can be deleted, if the timers have found one.
     fn take_obsolete_end(&mut self) -> Option<Offset> {
         None
     }
 
-    /// The time of the next call to [`Self::expire`], on the monotonic clock.
+    /// The time of the next [`ShardEvent::Due`], on the monotonic clock.
     fn next_deadline_ms(&self) -> Option<u64>;
+}
 
-    /// Responds to all waiting requests. Later ones get NOT_COORDINATOR.
-    fn on_unloaded(&mut self);
+/// An event in the life of a shard, which the shard passes to its coordinator.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum ShardEvent {
+    Loaded(LeaderEpoch),
+    Committed(AppendId),
+    AppendFailed(AppendId, ErrorCode),
+    /// Timers are due. The shard bounds its work, and the remaining timers stay due.
+    Due,
+    /// The shard responds to all waiting requests. Later requests get NOT_COORDINATOR.
+    Unloaded,
 }
 
 /// Records that a shard wants appended.

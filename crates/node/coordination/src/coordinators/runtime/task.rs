@@ -40,7 +40,7 @@ use super::batch::{self, BatchRules};
 use super::load::{self, Piece};
 use super::load_times::LoadTimes;
 use super::replay::replay;
-use super::shard::{CoordinatorShard, ShardAppend};
+use super::shard::{CoordinatorShard, ShardAppend, ShardEvent};
 use crate::producers::transaction_markers;
 use context::environment::Environment;
 use partitions::{Ack, LocalPartition, ProduceAppend};
@@ -114,7 +114,7 @@ impl<S: CoordinatorShard> ShardTask<S> {
             Ok(()) => self.serve().await,
             Err(ended) => ended,
         };
-        self.shard.on_unloaded();
+        self.shard.on_event(self.now(), ShardEvent::Unloaded);
         match ended {
             End::Stopped => return,
             End::Failed => {}
@@ -138,7 +138,7 @@ impl<S: CoordinatorShard> ShardTask<S> {
         }
         let ready = self.shard.ready();
         self.respond_during(ready).await?;
-        let appends = self.shard.on_loaded(self.now(), epoch);
+        let appends = self.shard.on_event(self.now(), ShardEvent::Loaded(epoch));
         if let Some(append) = self.shard.uncommitted_tail_append() {
             let committed = async move { load::committed(&partition, end, epoch).await };
             self.in_flight.push_back((append, Box::pin(committed)));
@@ -234,7 +234,7 @@ impl<S: CoordinatorShard> ShardTask<S> {
                 (id, acknowledged) = oldest_append(&mut self.in_flight) => match acknowledged {
                     Err(code) if !is_committed(code) => Err(self.resign(code)),
                     _ => {
-                        let appends = self.shard.on_committed(self.now(), id);
+                        let appends = self.shard.on_event(self.now(), ShardEvent::Committed(id));
                         self.append_all(appends).await;
                         Ok(())
                     }
@@ -259,7 +259,7 @@ impl<S: CoordinatorShard> ShardTask<S> {
                 self.execute_as_leader(command).await?;
             }
         }
-        let appends = self.shard.expire(self.now());
+        let appends = self.shard.on_event(self.now(), ShardEvent::Due);
         self.append_all(appends).await;
         if let Some(end) = self.shard.take_obsolete_end() {
             // Does not wait for the followers. After a failure, a later deletion covers this one.
@@ -296,12 +296,16 @@ impl<S: CoordinatorShard> ShardTask<S> {
                 Ok(Ack::Waiting(pending)) => {
                     self.in_flight.push_back((id, Box::pin(pending.wait())));
                 }
-                Ok(Ack::Ready) => appends.extend(self.shard.on_committed(self.now(), id)),
+                Ok(Ack::Ready) => {
+                    appends.extend(self.shard.on_event(self.now(), ShardEvent::Committed(id)))
+                }
                 Err(error) => {
                     if S::APPENDS_ARE_DEPENDENT {
                         appends.clear();
                     }
-                    appends.extend(self.shard.on_append_failed(self.now(), id, error));
+                    appends.extend(
+                        self.shard.on_event(self.now(), ShardEvent::AppendFailed(id, error)),
+                    );
                 }
             }
         }

@@ -13,13 +13,11 @@ use coordinator::share_state::{
 use coordinator::{AppendId, Record};
 use metadata::image::TopicsImage;
 use metadata::topic_names::SHARE_GROUP_STATE;
-use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, Offset, ProducerId};
-use protocol::records::TransactionResult;
+use protocol::ids::{Offset, ProducerId};
 use protocol::time::Now;
 use tokio::sync::oneshot;
 
-use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
+use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, ShardEvent, Waiters};
 
 pub(super) enum Command {
     Execute(Vec<(SharePartitionKey, StateRequest)>, oneshot::Sender<Vec<StateResult>>),
@@ -60,12 +58,6 @@ impl Replays for ShareShard {
     fn replay(&mut self, record: &Record, _: ProducerId) -> Result<(), ShareReplayError> {
         self.coordinator.replay(record)
     }
-
-    /// Does nothing: the shard opens when all records are committed.
-    fn begin_uncommitted_tail(&mut self) {}
-
-    /// Does nothing: the shard's records are not transactional.
-    fn end_transaction(&mut self, _: ProducerId, _: TransactionResult) {}
 }
 
 impl CoordinatorShard for ShareShard {
@@ -84,9 +76,20 @@ impl CoordinatorShard for ShareShard {
         std::future::ready(())
     }
 
-    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
-        self.coordinator.on_loaded(now, leader_epoch);
-        Vec::new()
+    fn on_event(&mut self, now: Now, event: ShardEvent) -> Vec<ShardAppend> {
+        let effects = match event {
+            ShardEvent::Loaded(epoch) => {
+                self.coordinator.on_loaded(now, epoch);
+                ShareEffects::default()
+            }
+            ShardEvent::Committed(id) => self.coordinator.on_committed(now, id),
+            ShardEvent::AppendFailed(id, error) => {
+                self.coordinator.on_append_failed(now, id, error)
+            }
+            ShardEvent::Due => self.coordinator.expire(now),
+            ShardEvent::Unloaded => self.coordinator.on_unloaded(),
+        };
+        self.dispatch(effects)
     }
 
     fn execute(&mut self, now: Now, command: Command) -> Vec<ShardAppend> {
@@ -109,24 +112,9 @@ impl CoordinatorShard for ShareShard {
         self.coordinator.on_appended(id, offset);
     }
 
-    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_committed(now, id);
-        self.dispatch(effects)
-    }
-
-    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_append_failed(now, id, error);
-        self.dispatch(effects)
-    }
-
     /// An append may have records of many groups.
     fn key_of(&self, _: AppendId) -> Option<&str> {
         None
-    }
-
-    fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
-        let effects = self.coordinator.expire(now);
-        self.dispatch(effects)
     }
 
     fn take_obsolete_end(&mut self) -> Option<Offset> {
@@ -135,10 +123,5 @@ impl CoordinatorShard for ShareShard {
 
     fn next_deadline_ms(&self) -> Option<u64> {
         self.coordinator.next_deadline_ms()
-    }
-
-    fn on_unloaded(&mut self) {
-        let effects = self.coordinator.on_unloaded();
-        self.dispatch(effects);
     }
 }

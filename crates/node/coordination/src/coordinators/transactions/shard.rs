@@ -10,16 +10,14 @@ use coordinator::transactions::{
     TransactionEffects, TransactionReplayError,
 };
 use coordinator::{AppendId, Record, TransactionalId};
-use protocol::ErrorCode;
-use protocol::ids::{LeaderEpoch, Offset, ProducerId};
-use protocol::records::TransactionResult;
+use protocol::ids::{Offset, ProducerId};
 use protocol::time::Now;
 use tokio::sync::mpsc::WeakUnboundedSender;
 use tracing::info;
 
 use super::command::Command;
 use super::markers::{MarkerWriter, Unmarked};
-use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, Waiters};
+use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, ShardEvent, Waiters};
 use metadata::topic_names::TRANSACTION_STATE;
 
 pub(super) struct TransactionShard {
@@ -61,12 +59,6 @@ impl Replays for TransactionShard {
     fn replay(&mut self, record: &Record, _: ProducerId) -> Result<(), TransactionReplayError> {
         self.coordinator.replay(record)
     }
-
-    /// Does nothing: the shard opens when all records are committed.
-    fn begin_uncommitted_tail(&mut self) {}
-
-    /// Does nothing: the shard's own records are not transactional.
-    fn end_transaction(&mut self, _: ProducerId, _: TransactionResult) {}
 }
 
 impl CoordinatorShard for TransactionShard {
@@ -83,8 +75,16 @@ impl CoordinatorShard for TransactionShard {
         async move { markers.wait_for_metadata(end).await }
     }
 
-    fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_loaded(now, leader_epoch);
+    fn on_event(&mut self, now: Now, event: ShardEvent) -> Vec<ShardAppend> {
+        let effects = match event {
+            ShardEvent::Loaded(epoch) => self.coordinator.on_loaded(now, epoch),
+            ShardEvent::Committed(id) => self.coordinator.on_committed(now, id),
+            ShardEvent::AppendFailed(id, error) => {
+                self.coordinator.on_append_failed(now, id, error)
+            }
+            ShardEvent::Due => self.coordinator.expire(now),
+            ShardEvent::Unloaded => self.coordinator.on_unloaded(),
+        };
         self.dispatch(effects)
     }
 
@@ -108,32 +108,12 @@ impl CoordinatorShard for TransactionShard {
         self.dispatch(effects)
     }
 
-    fn on_committed(&mut self, now: Now, id: AppendId) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_committed(now, id);
-        self.dispatch(effects)
-    }
-
-    fn on_append_failed(&mut self, now: Now, id: AppendId, error: ErrorCode) -> Vec<ShardAppend> {
-        let effects = self.coordinator.on_append_failed(now, id, error);
-        self.dispatch(effects)
-    }
-
     fn key_of(&self, id: AppendId) -> Option<&str> {
         self.coordinator.id_of_append(id).map(TransactionalId::as_str)
     }
 
-    fn expire(&mut self, now: Now) -> Vec<ShardAppend> {
-        let effects = self.coordinator.expire(now);
-        self.dispatch(effects)
-    }
-
     fn next_deadline_ms(&self) -> Option<u64> {
         self.coordinator.next_deadline_ms()
-    }
-
-    fn on_unloaded(&mut self) {
-        let effects = self.coordinator.on_unloaded();
-        self.dispatch(effects);
     }
 }
 
