@@ -16,7 +16,8 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("streams", &["base", "client", "schema"]),
     ("connect", &["base", "client", "schema"]),
     ("schema", &["base", "client"]),
-    ("operations", &["base", "client"]),
+    // `container` translates variables into the configurations of the servers.
+    ("operations", &["base", "client", "log", "node", "zookeeper", "connect"]),
     ("console", &["base", "client", "operations", "schema"]),
     // Some tools read a node's files and configuration.
     ("tools", &["base", "log", "node", "client", "operations", "schema"]),

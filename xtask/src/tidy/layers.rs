@@ -257,6 +257,19 @@ const LAYERS: &[Layer] = &[
         &["protocol", "java", "security", "net", "znode", "zookeeper", "terminal"],
     ),
     shell(
+        "container",
+        &[
+            "protocol",
+            "security",
+            "net",
+            "quorum",
+            "config",
+            "client",
+            "zookeeper",
+            "connect-tasks",
+        ],
+    ),
+    shell(
         "klamm",
         &[
             "protocol",
@@ -267,6 +280,7 @@ const LAYERS: &[Layer] = &[
             "net",
             "quorum",
             "config",
+            "container",
             "context",
             "broker",
             "objects",
@@ -355,6 +369,7 @@ const BANNED_IN_PURE: &[(&str, &str)] = &[
 const ANYHOW_ALLOWED: &[&str] = &[
     "compat-quorum",
     "compat-storage",
+    "container",
     "fuzz-targets",
     "inspection",
     "klamm",

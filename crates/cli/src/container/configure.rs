@@ -12,9 +12,9 @@ use terminal::call::Call;
 use terminal::output::Output;
 use tools::system;
 
-use super::machine::RealMachine;
-use super::plan::{COPY_SUFFIX, Plan, Server};
 use crate::process::Control;
+use container::machine::RealMachine;
+use container::{COPY_SUFFIX, Plan, Server};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes the properties with which `klamm container run` would start a node, including \

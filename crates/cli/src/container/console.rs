@@ -12,8 +12,8 @@ use std::{env, io};
 
 use anyhow::{Context, Result};
 
-use super::plan::ConsolePlan;
 use crate::process::private_files;
+use container::ConsolePlan;
 
 /// Has the `HOST:PORT` at which the health check reaches the console.
 const ADDRESS_FILE: &str = "address";

@@ -1,14 +1,11 @@
 //! `klamm container`: the commands behind the start scripts and the health check of the image.
 //!
-//! `plan` translates the variables and mounts of other images into a configuration. The other
-//! modules carry it out.
+//! The crate `container` plans what a container runs, and these modules carry the plan out.
 
 pub(crate) mod configure;
 mod console;
 mod discovery;
 pub(crate) mod health;
 mod init;
-mod machine;
-mod plan;
 pub(crate) mod run;
 mod topics;

@@ -10,14 +10,14 @@ use terminal::output::Output;
 use tools::system;
 
 use super::discovery::Membership;
-use super::machine::RealMachine;
-use super::plan::{NodePlan, Plan, Server};
 use super::{console, init, topics};
 use crate::connect::worker;
 use crate::process::Control;
 use crate::schemas::registry;
 use crate::server::{self, StartArguments};
 use crate::zookeeper;
+use container::machine::RealMachine;
+use container::{NodePlan, Plan, Server};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Starts a broker, a ZooKeeper server, a Connect worker, a schema registry or the web \

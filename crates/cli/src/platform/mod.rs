@@ -11,8 +11,6 @@ pub(crate) use linux::*;
 #[cfg(any(not(target_os = "linux"), feature = "portable"))]
 pub(crate) use portable::*;
 
-/// The mounts of a container, which always runs Linux. Elsewhere the file is missing.
-pub(crate) const MOUNT_TABLE: &str = "/proc/self/mountinfo";
 /// The standard output and error of process 1, which are a container's log.
 pub(crate) const INIT_OUTPUTS: [&str; 2] = ["/proc/1/fd/1", "/proc/1/fd/2"];
 /// A directory that even a read-only container can write to.

@@ -2,8 +2,6 @@
 
 use std::path::Path;
 
-/// The image reads this file if it exists, and applies the `KAFKA_` variables over it.
-pub(crate) const MOUNTED_FILE: &str = "/mnt/shared/config/server.properties";
 /// The default log directory of a node without a file.
 const DATA_DIRECTORY: &str = "klamm-data";
 

@@ -37,12 +37,10 @@ mod validation;
 
 pub(crate) use addresses::{addresses, local_brokers};
 pub(crate) use arguments::{GRAMMAR as START_GRAMMAR, StartArguments};
-pub(crate) use container::MOUNTED_FILE;
 pub(crate) use own_access::own_cluster;
 pub(crate) use readiness::require_all_ready;
 pub(crate) use restart::{CONTROL as RESTART, run as restart};
 pub(crate) use run::{run, run_node};
-pub(crate) use standalone::{CLUSTER_IDS, INITIAL_SCRAM_USERS};
 pub(crate) use status::{CONTROL as STATUS, run as status};
 pub(crate) use stop::{CONTROL as STOP, run as stop};
 

@@ -6,6 +6,7 @@
 //! - A controller makes itself the only voter only if its configuration names no other controller
 //!   and does not ask to join one.
 
+use container::{CLUSTER_IDS, INITIAL_SCRAM_USERS};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};
@@ -22,15 +23,10 @@ use super::bootstrap_servers::has_other_controllers;
 use super::container::variable;
 use crate::node_tools::storage::{FormatPlan, listed_voters, scram, standalone};
 
-/// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
-pub(crate) const CLUSTER_IDS: [&str; 3] =
-    ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
 /// The id that the apache/kafka image uses without `CLUSTER_ID`.
 const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variable for `--initial-controllers`, as in Bitnami's image.
 const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
-/// The variable for `--add-scram`, with one argument per line.
-pub(crate) const INITIAL_SCRAM_USERS: &str = "KLAMM_INITIAL_SCRAM_USERS";
 
 /// Formats the directories unless that of the metadata log is formatted, and says whether it did.
 ///

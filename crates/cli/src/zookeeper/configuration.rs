@@ -6,16 +6,13 @@ use std::{env, fs};
 use anyhow::{Context, Result};
 use terminal::arguments::{OptionSpec, Values};
 use tools::system;
-use zookeeper::{Config, Sources};
+use zookeeper::{Config, Sources, default_files};
 
 pub(super) const OVERRIDE: OptionSpec =
     OptionSpec::optional("override", "KEY=VALUE", "Override a key of zoo.cfg. Can be repeated.");
 
 /// The scripts beside `zoo.cfg` that `zkServer.sh` runs.
 pub(super) const ENVIRONMENT_SCRIPTS: [&str; 2] = ["zookeeper-env.sh", "java.env"];
-
-/// The directories in which the container images expect a mounted `zoo.cfg`.
-const IMAGE_DIRECTORIES: [&str; 2] = ["/conf", "/opt/bitnami/zookeeper/conf"];
 
 pub(super) struct Configuration {
     pub(super) file: Option<PathBuf>,
@@ -55,13 +52,4 @@ impl Configuration {
 
 pub(super) fn default_file() -> Option<PathBuf> {
     default_files(|name| env::var_os(name).map(PathBuf::from)).find(|file| file.exists())
-}
-
-/// The paths at which a server without a file argument looks for one, in order.
-pub(crate) fn default_files(
-    variable: impl Fn(&str) -> Option<PathBuf>,
-) -> impl Iterator<Item = PathBuf> {
-    let named = ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(variable);
-    let directories = named.chain(IMAGE_DIRECTORIES.map(PathBuf::from));
-    directories.map(|directory| directory.join("zoo.cfg"))
 }

@@ -9,5 +9,3 @@ pub(crate) mod script;
 pub(crate) mod start;
 pub(crate) mod status;
 pub(crate) mod stop;
-
-pub(crate) use configuration::default_files;

@@ -34,7 +34,7 @@ mod warnings;
 
 pub use config::{
     AdminConfig, ClientLogin, Config, ConfigError, Member, MonitoringConfig, Security, Sources,
-    client_login, client_tls, has_image_variables, with_zookeeper_keys,
+    client_login, client_tls, default_files, has_image_variables, with_zookeeper_keys,
 };
 pub use error::Error;
 pub use export::{Exported, export};

@@ -9,6 +9,7 @@
 //!   outlived it.
 //! - Only the wait for the brokers of a replicated cluster is unlimited.
 
+use container::discovery::{Start, TIMEOUT_VARIABLE};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
@@ -22,8 +23,6 @@ const SINGLE_BROKER_TIMEOUT: Duration = Duration::from_secs(20);
 const PEER_TIMEOUT: Duration = Duration::from_secs(120);
 /// The first connection gets this time with any timeout, so that a running ZooKeeper is read.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
-/// Replaces both timeouts.
-pub(crate) const TIMEOUT_VARIABLE: &str = "KLAMM_DISCOVERY_TIMEOUT_MS";
 
 /// A broker's process, as it describes itself to the others.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -77,23 +76,6 @@ pub(super) enum Decision {
     StartAfterTimeout(Start, String),
     Wait(String),
     Refuse(String),
-}
-
-#[derive(Debug, PartialEq, Eq)]
-pub(super) struct Start {
-    pub(super) id: i32,
-    /// None for a new cluster.
-    pub(super) cluster: Option<String>,
-    /// The other controllers. Empty only for a new cluster and for a sole voter.
-    pub(super) peers: Vec<String>,
-    /// The number of brokers that the cluster is known to have.
-    pub(super) broker_count: usize,
-}
-
-impl Start {
-    fn alone(id: i32) -> Self {
-        Self { id, cluster: None, peers: Vec::new(), broker_count: 1 }
-    }
 }
 
 impl Situation<'_> {

@@ -14,7 +14,7 @@ use storage::directories::read_meta_properties;
 use tools::system;
 
 use super::Discovery;
-use crate::container::machine::{Machine, RealMachine};
+use container::machine::{Machine, RealMachine};
 
 #[derive(Default)]
 pub(super) struct Volume {

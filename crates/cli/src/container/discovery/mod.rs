@@ -8,9 +8,9 @@
 mod decision;
 mod local;
 mod session;
-mod settings;
 mod znodes;
 
+use container::discovery::Discovery;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Sender};
@@ -28,9 +28,6 @@ use crate::server::{self, StartArguments};
 use decision::Member;
 use session::{Event, Session};
 use znodes::Registration;
-
-pub(super) use decision::TIMEOUT_VARIABLE;
-pub(super) use settings::{AUTO_JOIN, Discovery, INTERNAL_TOPICS};
 
 const CLUSTER_ID: &str = "CLUSTER_ID";
 const LEADER_INTERVAL: Duration = Duration::from_secs(1);

@@ -7,9 +7,10 @@ use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail, ensure};
+use container::discovery::Start;
 use zookeeper_shell::Registry;
 
-use super::decision::{self, Decision, Member, Situation, Start, View};
+use super::decision::{self, Decision, Member, Situation, View};
 use super::znodes::{self, Registration};
 use super::{Discovery, NodeStart, local};
 

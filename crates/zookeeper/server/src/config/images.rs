@@ -7,6 +7,10 @@ use super::error::ConfigError;
 use super::properties::{Properties, parse_flag};
 use super::security::bitnami;
 use super::sources::Sources;
+use std::path::PathBuf;
+
+/// The directories in which the container images expect a mounted `zoo.cfg`.
+const IMAGE_DIRECTORIES: [&str; 2] = ["/conf", "/opt/bitnami/zookeeper/conf"];
 
 /// The variables that stand in for the file `myid`.
 pub(super) const ID_VARIABLES: [&str; 3] = ["ZOOKEEPER_SERVER_ID", "ZOO_MY_ID", "ZOO_SERVER_ID"];
@@ -54,6 +58,13 @@ enum Image {
     Confluent,
     Official,
     Bitnami,
+}
+
+/// The paths at which a server without a file argument looks for one, in order.
+pub fn default_files(variable: impl Fn(&str) -> Option<PathBuf>) -> impl Iterator<Item = PathBuf> {
+    let named = ["ZOOCFGDIR", "ZOO_CONF_DIR"].into_iter().filter_map(variable);
+    let directories = named.chain(IMAGE_DIRECTORIES.map(PathBuf::from));
+    directories.map(|directory| directory.join("zoo.cfg"))
 }
 
 /// Whether the environment configures a server without `zoo.cfg`.

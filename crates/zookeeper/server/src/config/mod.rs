@@ -24,7 +24,7 @@ use znode::Settings;
 pub(crate) use self::ensemble::Ensemble;
 pub use self::ensemble::Member;
 pub use self::error::ConfigError;
-pub use self::images::has_image_variables;
+pub use self::images::{default_files, has_image_variables};
 pub use self::monitoring::{AdminConfig, MonitoringConfig};
 pub use self::security::{ClientLogin, Security, client_login, client_tls, with_zookeeper_keys};
 pub(crate) use self::security::{KerberosSettings, QuorumSecurity, TlsFiles, TlsSettings};

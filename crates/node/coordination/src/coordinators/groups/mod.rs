@@ -30,7 +30,7 @@ use protocol::time::Now;
 use storage::producer_state::TransactionGuard;
 use tokio::sync::oneshot;
 
-use super::runtime::{CoordinatorRuntime, CoordinatorShard, RuntimeSettings};
+use super::runtime::{CoordinatorRuntime, CoordinatorShard, RuntimeSettings, ShardEvent};
 use command::Command;
 use context::environment::Environment;
 use followed_metadata::{FollowedChange, FollowedMetadata};
@@ -164,8 +164,9 @@ impl Groups {
         if let Err(command) = self.runtime.send(partition, command) {
             let coordinator = Coordinator::new(self.settings.group.clone());
             let mut unloaded = GroupShard::new(coordinator, Arc::clone(&self.events));
-            unloaded.on_unloaded();
-            unloaded.execute(self.environment.clock.now(), command);
+            let now = self.environment.clock.now();
+            unloaded.on_event(now, ShardEvent::Unloaded);
+            unloaded.execute(now, command);
         }
     }
 

@@ -7,16 +7,16 @@ use std::path::Path;
 use config::{
     Base, BrokerConfig, DynamicConfig, Kind, Scope, SecurityConfig, Sources, Support, broker_keys,
 };
-use connect::api::ConfigMap;
 use connect_tasks::{WorkerConfig, WorkerMode};
+use security::ConfigMap;
 use security::acl::Policy;
 use security::jaas::{KERBEROS_MODULE, PLAIN_MODULE};
 use security::java_options::ALLOWED_URLS;
 use security::sasl::oauth::VALIDATOR_HANDLERS;
 
 use super::Files;
-use crate::container::plan::{Plan, Server};
-use crate::server::MOUNTED_FILE;
+use crate::MOUNTED_FILE;
+use crate::{Plan, Server};
 
 /// The prefixes of the security keys that a listener can override.
 const OF_LISTENER: [&str; 4] = ["ssl.", "sasl.", "connections.max.reauth.", "principal."];

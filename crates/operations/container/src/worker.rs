@@ -1,7 +1,7 @@
 //! The properties of a Connect worker, from the variables of Confluent's and Debezium's images.
 
 use anyhow::{Result, ensure};
-use connect::api::ConfigMap;
+use security::ConfigMap;
 
 use super::environment::Environment;
 

@@ -4,12 +4,11 @@
 
 use std::path::Path;
 
-use ::zookeeper::{Sources, has_image_variables};
+use ::zookeeper::{Sources, default_files, has_image_variables};
 use anyhow::Result;
 
 use super::environment::Environment;
 use super::volumes;
-use crate::zookeeper::default_files;
 
 const DATA_VARIABLE: &str = "ZOO_DATA_DIR";
 const LOG_VARIABLE: &str = "ZOO_DATA_LOG_DIR";

@@ -9,8 +9,8 @@ use std::path::Path;
 use anyhow::{Result, bail, ensure};
 use security::Secret;
 
-use super::console::{ConsolePlan, boolean, port};
-use super::environment::{Environment, mentions_security};
+use super::{ConsolePlan, boolean, port};
+use crate::environment::{Environment, mentions_security};
 
 const DEFAULT_PORT: u16 = 8080;
 const DYNAMIC_FILE: &str = "/etc/kafkaui/dynamic_config.yaml";
@@ -58,7 +58,7 @@ type Properties = BTreeMap<String, String>;
 /// The settings that are not applied yet: [`canonical`] names and values, by [`letters`].
 struct Settings(BTreeMap<String, (String, String)>);
 
-pub(super) fn is_configured(environment: &Environment<'_>) -> bool {
+pub(crate) fn is_configured(environment: &Environment<'_>) -> bool {
     let names = environment.names_with_prefix("");
     names.iter().any(|name| starts_with_any(&canonical(name), &MARKERS))
         || environment.machine.may_exist(Path::new(DYNAMIC_FILE))

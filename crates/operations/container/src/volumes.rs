@@ -8,7 +8,7 @@ use std::path::Path;
 use anyhow::{Result, bail};
 
 use super::environment::Environment;
-use crate::container::machine::{Machine, is_absent};
+use crate::machine::{Machine, is_absent};
 use crate::platform::MOUNT_TABLE;
 
 #[derive(PartialEq, Eq)]

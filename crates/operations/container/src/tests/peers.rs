@@ -1,7 +1,7 @@
 //! Plans of brokers that name a ZooKeeper.
 
 use super::*;
-use crate::container::discovery::Discovery;
+use crate::discovery::Discovery;
 
 fn discovery(variables: &str) -> Option<Discovery> {
     let all = format!("KAFKA_ZOOKEEPER_CONNECT=z:2181 {variables}");

@@ -10,8 +10,8 @@ use config::HostPort;
 
 use super::environment::{Environment, mentions_security};
 use super::node_settings::NodeSettings;
-use crate::container::discovery::{AUTO_JOIN, Discovery, INTERNAL_TOPICS, TIMEOUT_VARIABLE};
-use crate::server::CLUSTER_IDS;
+use crate::CLUSTER_IDS;
+use crate::discovery::{AUTO_JOIN, Discovery, INTERNAL_TOPICS, TIMEOUT_VARIABLE};
 
 const CONTROLLER: &str = "CONTROLLER";
 const ANONYMOUS_VOTERS: &str = "klamm.quorum.anonymous.voters";

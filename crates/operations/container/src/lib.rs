@@ -1,23 +1,28 @@
-//! Decides what a container runs. All input comes from the variables and from [`Machine`].
+//! Decides what a container runs, by translating the variables and mounts of other products' images
+//! into a configuration. All input comes from the variables and from [`Machine`].
 //!
 //! Invariants:
 //! - A variable that asks for security is applied, or the plan fails.
 //! - Data in the directory of another image is used, or named in a warning or an error.
 //! - No message contains a secret. The types that hold secrets do not implement `Debug`.
 
+#![forbid(unsafe_code)]
+
 mod bitnami;
 mod bitnami_names;
 mod bitnami_users;
 mod confluent;
 mod console;
+pub mod discovery;
 mod environment;
-mod kafka_ui;
 mod log_levels;
+pub mod machine;
 mod node;
 mod node_settings;
 mod other_products;
 mod peers;
 mod plaintext;
+mod platform;
 mod registry;
 mod role;
 #[cfg(test)]
@@ -28,24 +33,31 @@ mod wurstmeister;
 mod zookeeper;
 
 use anyhow::Result;
-use connect::api::ConfigMap;
+use security::ConfigMap;
 
-use super::machine::Machine;
 use environment::Environment;
+use machine::Machine;
 use role::Role;
 
-pub(super) use confluent::COPY_SUFFIX;
-pub(super) use console::ConsolePlan;
-pub(super) use node::NodePlan;
+pub use confluent::COPY_SUFFIX;
+pub use console::ConsolePlan;
+pub use node::NodePlan;
 
-pub(super) struct Plan {
-    pub(super) server: Server,
+/// The image reads this file if it exists, and applies the `KAFKA_` variables over it.
+pub const MOUNTED_FILE: &str = "/mnt/shared/config/server.properties";
+/// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
+pub const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+/// The variable for `--add-scram`, with one argument per line.
+pub const INITIAL_SCRAM_USERS: &str = "KLAMM_INITIAL_SCRAM_USERS";
+
+pub struct Plan {
+    pub server: Server,
     /// The environment as the server is to see it.
-    pub(super) variables: Vec<(String, String)>,
-    pub(super) warnings: Vec<String>,
+    pub variables: Vec<(String, String)>,
+    pub warnings: Vec<String>,
 }
 
-pub(super) enum Server {
+pub enum Server {
     Node(NodePlan),
     ZooKeeper,
     Worker(ConfigMap),
@@ -54,7 +66,7 @@ pub(super) enum Server {
 }
 
 impl Plan {
-    pub(super) fn new(variables: Vec<(String, String)>, machine: &dyn Machine) -> Result<Self> {
+    pub fn new(variables: Vec<(String, String)>, machine: &dyn Machine) -> Result<Self> {
         let mut environment = Environment::new(variables, machine);
         let role = Role::choose(&mut environment)?;
         confluent::refuse_unread_files(&environment, role)?;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use config::is_service_link;
 
-use crate::container::machine::Machine;
+use crate::machine::Machine;
 
 /// Other variables pass through unchanged, since configuration providers may read them.
 const PREFIXES: [&str; 6] = ["KAFKA_", "CONNECT_", "ZOO", "KLAMM_", "CLUSTER_ID", "ALLOW_"];

@@ -2,6 +2,8 @@
 //!
 //! Invariant: no variable overrides a restriction set by a different variable.
 
+pub(crate) mod kafka_ui;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail, ensure};
@@ -9,7 +11,6 @@ use client::Address;
 use security::Secret;
 
 use super::environment::Environment;
-use super::kafka_ui;
 
 pub(super) const BOOTSTRAP_VARIABLE: &str = "KLAMM_CONSOLE_BOOTSTRAP_SERVER";
 const PREFIX: &str = "KLAMM_CONSOLE_";
@@ -26,14 +27,14 @@ const VALUES: [(&str, &str); 9] = [
     ("TOKEN_FILE", "token-file"),
 ];
 
-pub(crate) struct ConsolePlan {
+pub struct ConsolePlan {
     pub(super) listen: Address,
     /// The path of the default public URL.
     pub(super) path: String,
     pub(super) values: BTreeMap<&'static str, String>,
     pub(super) flags: BTreeSet<&'static str>,
     /// The options that take a file which is still to be written, with its content.
-    pub(crate) files: BTreeMap<&'static str, Secret>,
+    pub files: BTreeMap<&'static str, Secret>,
 }
 
 impl ConsolePlan {
@@ -69,7 +70,7 @@ impl ConsolePlan {
     }
 
     /// The options other than those of [`Self::files`].
-    pub(crate) fn arguments(&self) -> Vec<String> {
+    pub fn arguments(&self) -> Vec<String> {
         let Address { host, port } = &self.listen;
         let mut arguments = vec![format!("--host={host}"), format!("--port={port}")];
         arguments.extend(self.values.iter().map(|(option, value)| format!("--{option}={value}")));
@@ -78,7 +79,7 @@ impl ConsolePlan {
     }
 
     /// The address of the listener for a client in the container.
-    pub(crate) fn local_address(&self) -> String {
+    pub fn local_address(&self) -> String {
         let host = match self.listen.host.trim_matches(['[', ']']) {
             "0.0.0.0" => "127.0.0.1",
             "::" => "::1",

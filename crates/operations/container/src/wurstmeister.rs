@@ -8,7 +8,7 @@ use client::admin::NewTopic;
 
 use super::environment::Environment;
 use super::node_settings::NodeSettings;
-use crate::container::machine::Machine;
+use crate::machine::Machine;
 
 /// Variables with a command, and the key that gets its output. Those with a prefix are Bitnami's.
 const KEY_COMMANDS: [(&str, &str); 5] = [

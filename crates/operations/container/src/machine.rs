@@ -13,7 +13,7 @@ use rustix::fs::{Access, access};
 /// Docker answers for its containers at once, but forwards other names.
 const LOOKUP_TIMEOUT: Duration = Duration::from_secs(1);
 
-pub(super) trait Machine {
+pub trait Machine {
     fn read(&self, path: &Path) -> io::Result<Vec<u8>>;
 
     /// The names in a directory.
@@ -42,9 +42,9 @@ pub(super) trait Machine {
     }
 }
 
-pub(super) struct RealMachine;
+pub struct RealMachine;
 
-pub(super) fn is_absent(error: &io::Error) -> bool {
+pub fn is_absent(error: &io::Error) -> bool {
     matches!(error.kind(), io::ErrorKind::NotFound | io::ErrorKind::NotADirectory)
 }
 

@@ -10,7 +10,7 @@ use protocol::address::split_host_port;
 use super::environment::{Environment, mentions_security};
 use super::node_settings::{NodeSettings, is_broker_key, key_of_variable};
 use super::{bitnami, bitnami_names, confluent, peers, plaintext, volumes, wurstmeister};
-use crate::container::discovery::Discovery;
+use crate::discovery::Discovery;
 
 /// Confluent's, Bitnami's, wurstmeister's without the host name, Apache's two, and that of
 /// `server start`.
@@ -27,14 +27,14 @@ const AUTHORIZER: &str = "authorizer.class.name";
 const ZOOKEEPER_AUTHORIZERS: [&str; 2] =
     ["kafka.security.authorizer.AclAuthorizer", "kafka.security.auth.SimpleAclAuthorizer"];
 
-pub(crate) struct NodePlan {
+pub struct NodePlan {
     /// The keys that no variable of the node's own expresses, as `key=value`.
-    pub(crate) overrides: Vec<String>,
+    pub overrides: Vec<String>,
     /// The complete configuration.
-    pub(crate) properties: BTreeMap<String, String>,
-    pub(crate) topics: Vec<NewTopic>,
+    pub properties: BTreeMap<String, String>,
+    pub topics: Vec<NewTopic>,
     /// For a broker that finds the rest of its cluster in ZooKeeper.
-    pub(crate) discovery: Option<Box<Discovery>>,
+    pub discovery: Option<Box<Discovery>>,
 }
 
 impl NodePlan {

@@ -3,7 +3,7 @@
 use anyhow::{Result, bail};
 
 use super::environment::Environment;
-use super::{console, kafka_ui, other_products, registry, zookeeper};
+use super::{console, other_products, registry, zookeeper};
 
 /// Variables that only a node has, after `KAFKA_` or `KAFKA_CFG_`.
 const NODE_VARIABLES: [&str; 7] = [
@@ -51,7 +51,8 @@ impl Role {
         // Services often share a file of variables, so those of a server win. Older clients also
         // name a ZooKeeper.
         if !is_zookeeper && of_node.iter().all(|name| *name == "KAFKA_ZOOKEEPER_CONNECT") {
-            if is_set(console::BOOTSTRAP_VARIABLE) || kafka_ui::is_configured(environment) {
+            if is_set(console::BOOTSTRAP_VARIABLE) || console::kafka_ui::is_configured(environment)
+            {
                 return Ok(Self::Console);
             }
             other_products::refuse(environment)?;

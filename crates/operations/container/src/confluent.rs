@@ -12,7 +12,7 @@ use super::node_settings::{NodeSettings, read_properties};
 use super::role::Role;
 
 /// Suffix of the unedited copy that `container configure` writes beside its file.
-pub(crate) const COPY_SUFFIX: &str = ".generated";
+pub const COPY_SUFFIX: &str = ".generated";
 /// Set by Confluent's `launch`. Under any other command, the generated file may be stale.
 const IS_LAUNCH: &str = "KLAMM_CONFLUENT_LAUNCH";
 const NODE_FILE: &str = "/etc/kafka/kafka.properties";

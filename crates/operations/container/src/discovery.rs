@@ -6,11 +6,12 @@ use std::time::Duration;
 
 use net::transport::Address;
 
-use super::decision::Start;
-
 /// A controller's port depends on the id, because brokers may share the host's network.
 const FIRST_PORT: u16 = 19500;
 const PORT_COUNT: i32 = 500;
+
+/// Replaces both timeouts of the discovery.
+pub const TIMEOUT_VARIABLE: &str = "KLAMM_DISCOVERY_TIMEOUT_MS";
 
 pub(crate) const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
 
@@ -25,43 +26,62 @@ pub(crate) const INTERNAL_TOPICS: [(&str, Option<&str>); 3] = [
 ];
 
 #[derive(Debug, Clone, Default)]
-pub(crate) struct Discovery {
-    pub(crate) connect_string: String,
+pub struct Discovery {
+    pub connect_string: String,
     /// The configured ids.
-    pub(crate) id: Option<i32>,
-    pub(crate) cluster: Option<String>,
-    pub(crate) metadata_directory: PathBuf,
+    pub id: Option<i32>,
+    pub cluster: Option<String>,
+    pub metadata_directory: PathBuf,
     /// `listeners` and `advertised.listeners`, without a controller's.
-    pub(crate) listeners: Vec<String>,
-    pub(crate) advertised: Vec<String>,
+    pub listeners: Vec<String>,
+    pub advertised: Vec<String>,
     /// The host of the inter-broker listener; empty for all addresses.
-    pub(crate) bound_host: String,
+    pub bound_host: String,
     /// The advertised `HOST:PORT` of that listener. The host may be empty.
-    pub(crate) inter_broker_address: String,
+    pub inter_broker_address: String,
     /// The configured replication factors and minimum ISRs.
-    pub(crate) replication: Vec<(String, usize)>,
+    pub replication: Vec<(String, usize)>,
     /// The configured limit of a new broker's wait for ZooKeeper or for other brokers.
-    pub(crate) timeout: Option<Duration>,
+    pub timeout: Option<Duration>,
     /// Whether auto-join is turned off, so that the broker's vote can be removed while it runs.
-    pub(crate) is_leaving: bool,
+    pub is_leaving: bool,
     /// Whether an authorizer that is open by default has to admit voters without a login.
-    pub(crate) has_anonymous_voters: bool,
+    pub has_anonymous_voters: bool,
     /// The reason why the controller has to stay on loopback, with the remedy.
-    pub(crate) obstacle: Option<String>,
+    pub obstacle: Option<String>,
+}
+
+/// The outcome of the discovery, with which a broker starts.
+#[derive(Debug, PartialEq, Eq)]
+pub struct Start {
+    pub id: i32,
+    /// None for a new cluster.
+    pub cluster: Option<String>,
+    /// The other controllers. Empty only for a new cluster and for a sole voter.
+    pub peers: Vec<String>,
+    /// The number of brokers that the cluster is known to have.
+    pub broker_count: usize,
+}
+
+impl Start {
+    /// The start of the first broker of a new cluster.
+    pub fn alone(id: i32) -> Self {
+        Self { id, cluster: None, peers: Vec::new(), broker_count: 1 }
+    }
 }
 
 impl Discovery {
-    pub(super) fn needs_peers(&self) -> bool {
+    pub fn needs_peers(&self) -> bool {
         self.replication.iter().any(|(key, count)| key.ends_with(".factor") && *count > 1)
     }
 
     /// Whether the node adds itself to the voters. An empty volume always does, so it is never
     /// formatted as a quorum of its own.
-    pub(super) fn joins(&self, start: &Start, is_empty: bool) -> bool {
+    pub fn joins(&self, start: &Start, is_empty: bool) -> bool {
         !start.peers.is_empty() && (is_empty || !self.is_leaving)
     }
 
-    pub(super) fn controller_address(&self, host: &str, id: i32) -> Address {
+    pub fn controller_address(&self, host: &str, id: i32) -> Address {
         let mut port = FIRST_PORT + id.rem_euclid(PORT_COUNT) as u16;
         while self.listeners.iter().any(|it| it.ends_with(&format!(":{port}"))) {
             port += PORT_COUNT as u16;
@@ -70,7 +90,7 @@ impl Discovery {
     }
 
     /// The additional keys, as `key=value`. `host` is the controller's.
-    pub(super) fn overrides(&self, start: &Start, host: &str, joins: bool) -> Vec<String> {
+    pub fn overrides(&self, start: &Start, host: &str, joins: bool) -> Vec<String> {
         let mut lines = Vec::new();
         if self.id.is_none() {
             lines.push(format!("node.id={}", start.id));
