@@ -4,12 +4,14 @@ import shutil
 import subprocess
 from pathlib import Path
 
+from locks import exclusive
 from waiting import Failure
 
 PROJECT = Path(__file__).resolve().parent.parent / "streams"
 TARGET = PROJECT / "target"
 
 
+@exclusive(TARGET)
 def build():
     """Needs Maven. What it builds, and the jars from Maven Central, are kept in target."""
     built = TARGET / "built"

@@ -10,6 +10,7 @@ from xml.etree import ElementTree
 
 import certificates
 from cluster import free_ports
+from locks import exclusive
 from process import Process
 from waiting import Failure, NotYet, until
 
@@ -125,6 +126,7 @@ class Seaweed:
             connection.close()
 
 
+@exclusive(INSTALLATION)
 def program() -> str:
     """`weed` from PATH, or else from conda-forge."""
     if found := shutil.which("weed"):

@@ -6,6 +6,7 @@ import subprocess
 import sys
 from pathlib import Path
 
+from locks import exclusive
 from waiting import Failure
 
 REPOSITORY = Path(__file__).resolve().parents[4]
@@ -41,6 +42,7 @@ def is_isolated() -> bool:
     return ISOLATED in os.environ
 
 
+@exclusive(REPOSITORY / "target/conda")
 def tool(name: str) -> Path:
     """A program from PATH, or else from conda-forge. The first call must precede `isolate`."""
     if found := shutil.which(name):
