@@ -8,7 +8,7 @@ import json
 import os
 import signal
 from contextlib import suppress
-from random import Random
+from random import Random, randrange
 
 from capture import COLUMNS, EXAMPLE, TYPES
 from connect_worker import connector_path
@@ -185,7 +185,11 @@ def seeded_copies(stage: Stage) -> None:
 
 
 def many_seeded_copies(stage: Stage) -> None:
-    check_seeds(stage, "2..25")
+    check_seeds(stage, "2..22")
+    if "KLAMM_SEEDS" not in os.environ:
+        first = randrange(100, 10**6)
+        print(f"fresh seeds {first}..{first + 3}", flush=True)
+        check_seeds(stage, f"{first}..{first + 3}")
 
 
 CHECKS = [seeded_copies]

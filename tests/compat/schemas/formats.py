@@ -1,5 +1,6 @@
 """Compares Avro with Apache Avro for Java, and Protobuf with protoc."""
 
+import random
 import subprocess
 from collections import Counter
 
@@ -10,13 +11,13 @@ from registry import Node, Registry
 from waiting import expect
 
 
-def compare_avro(registry, count):
-    pairs = [Generator(seed).pair() for seed in range(count)]
+def compare_avro(registry, count, first_seed):
+    pairs = [Generator(seed).pair() for seed in range(first_seed, first_seed + count)]
     command = ["java", "-cp", class_path("org.apache.avro:avro:1.12.2"), HERE / "AvroOracle.java"]
     lines = "".join(f"{writer}\n{reader}\n" for writer, reader in pairs)
     done = subprocess.run(command, input=lines, capture_output=True, encoding="utf-8", check=True)
     printed, seen = iter(done.stdout.split("\n")), Counter()
-    for seed, (writer, reader) in enumerate(pairs):
+    for seed, (writer, reader) in enumerate(pairs, first_seed):
         *texts, verdict = next(printed), next(printed), next(printed)
         for role, schema, text in zip("wr", (writer, reader), texts, strict=True):
             registered = registry.register(f"{role}{seed}", schema)
@@ -31,7 +32,9 @@ def compare_avro(registry, count):
     print(f"{count} Avro pairs have Java's validity, text and verdict: {dict(seen)}")
 
 
-def check(klamm, scratch, count):
+def check(klamm, scratch, count, seed="0"):
+    first_seed = random.randrange(10**9) if seed == "fresh" else int(seed)
+    print(f"{count} Avro pairs from seed {first_seed}", flush=True)
     with Node(klamm, scratch, ["klamm"]) as node, Registry(node, "registry") as registry:
         subprocess.run([client_python(), HERE / "protoc_oracle.py", registry.url], cwd=scratch, check=True)
-        compare_avro(registry, int(count))
+        compare_avro(registry, int(count), first_seed)

@@ -1,7 +1,8 @@
-"""The schema registry: main.py KLAMM SCRATCH CHECK [ARGUMENT]
+"""The schema registry: main.py KLAMM SCRATCH CHECK ARGUMENT...
 
 clients klamm|kafka   three clients evolve a schema in each format, on a node of that server
-formats PAIRS         validity, text and verdicts equal Java's Avro; printed Protobuf equals protoc's
+formats PAIRS [SEED]  validity, text and verdicts equal Java's Avro; printed Protobuf equals protoc's.
+                      SEED is the first seed, 0 by default, or the word `fresh`
 instances FAULTS      several instances: kills, pauses, a foreign registry, TLS and passwords
 records PROGRAM       the console tools, validation at the broker, and the program of examples/schemas
 """
@@ -19,6 +20,6 @@ CHECKS = {"clients": clients.check, "formats": formats.check, "instances": insta
 
 if __name__ == "__main__":
     try:
-        CHECKS[sys.argv[3]](sys.argv[1], Path(sys.argv[2]), sys.argv[4])
+        CHECKS[sys.argv[3]](sys.argv[1], Path(sys.argv[2]), *sys.argv[4:])
     except Failure as failure:
         sys.exit(f"{failure}\nmore is in {Path(sys.argv[2]).resolve()}")

@@ -53,17 +53,24 @@ def main() -> None:
     parser.add_argument("checker", help="the example topology_checker of klamm-streams")
     parser.add_argument("--count", type=int, default=1, help="the number of topologies to compare")
     parser.add_argument("--seed", type=int, default=random.getrandbits(40), help="the first seed")
+    parser.add_argument("--unversioned", action="store_true", help="skip topologies with a versioned store")
     options = parser.parse_args()
     print(f"{options.count} topologies from seed {options.seed}", flush=True)
     drivers = Drivers(Server(str(RECORDER), "--serve"), Server(options.checker))
     with drivers.java.process, drivers.rust.process:
         seed = options.seed
         while seed < options.seed + options.count + drivers.rejected_count:
-            if not check(drivers, seed):
+            is_skipped = options.unversioned and has_versioned_store(seed)
+            if not is_skipped and not check(drivers, seed):
                 sys.exit(1)
             seed += 1
     print(f"{drivers.line_count} records and lines of descriptions are equal")
     print(f"{drivers.rejected_count} further topologies ran only in Rust: Java fails on them")
+
+
+def has_versioned_store(seed: int) -> bool:
+    """Java's versioned store can forget a deletion, so such a topology differs for a few seeds."""
+    return any("as=versions-" in line for line in generate(seed))
 
 
 def check(drivers: Drivers, seed: int) -> bool:

@@ -2,12 +2,13 @@
 
     main.py KLAMM SCRATCH [long [SEED]]
 
+The short form uses seed 0, and the long form a fresh seed.
 Both servers are standalone, so their zxids must match too. differences.py lists the exceptions.
 """
 
 import sys
 from pathlib import Path
-from random import Random
+from random import Random, randrange
 
 import bad_input
 import differences
@@ -30,7 +31,9 @@ APACHE_KEYS = {"maxResponseCacheSize": 0, "forceSync": "no", "preAllocSize": 102
 OPTIONS = [f"-Dznode.container.checkIntervalMs={SESSION_TIMEOUT_MS}"]
 
 
-def main(binary: str, scratch: str, form: str = "short", seed: str = "0") -> None:
+def main(binary: str, scratch: str, form: str = "short", seed: str = "") -> None:
+    seed = seed or str(randrange(10**6) if form == "long" else 0)
+    print(f"seed {seed}", flush=True)
     with (
         Ensemble(Apache(), Path(scratch, "apache"), keys=KEYS | APACHE_KEYS, jvm_options=OPTIONS) as apache,
         Ensemble(Klamm(binary), Path(scratch, "klamm"), keys=KEYS, jvm_options=OPTIONS) as klamm,

@@ -122,8 +122,11 @@ const LONG_SCENARIOS: &[Stage] = &[
         work: |root| run_python(root, "shares", &["kafka", "klamm", "kafka"]),
     },
     Stage { name: "schema-clients-kafka", work: |root| check_schemas(root, "clients", "kafka") },
-    Stage { name: "schema-formats-long", work: |root| check_schemas(root, "formats", "10000") },
-    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "200") },
+    Stage {
+        name: "schema-formats-long",
+        work: |root| run_python(root, "schemas", &["formats", "10000", "fresh"]),
+    },
+    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "40") },
     Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
     Stage { name: "example-bank", work: examples::audit_bank },

@@ -11,7 +11,14 @@ pub(super) fn compare(root: &Path) -> Result<()> {
     run_checker(root, "streams-random", "topology_checker", &["--count", "200", "--seed", "0"])
 }
 
-/// New topologies in every run.
+/// Fixed seeds first, and then fresh seeds, the first of which is printed. Only the fixed seeds
+/// cover versioned stores, because Java's store returns a wrong result for a few seeds.
 pub(super) fn compare_long(root: &Path) -> Result<()> {
-    run_checker(root, "streams-random", "topology_checker", &["--count", "2000", "--seed", "1400"])
+    run_checker(
+        root,
+        "streams-random",
+        "topology_checker",
+        &["--count", "1000", "--seed", "1400"],
+    )?;
+    run_checker(root, "streams-random", "topology_checker", &["--count", "1500", "--unversioned"])
 }
