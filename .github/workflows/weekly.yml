@@ -1,4 +1,4 @@
-# The soak tests of .ci/checks.txt, each in a job of its own, and a report of security advisories.
+# The checks of .ci/checks.txt that are too long for .ci/run, each in a job of its own, and a report of security advisories.
 name: Weekly
 
 on:
@@ -19,7 +19,7 @@ jobs:
       - id: list
         shell: bash
         run: |
-          checks=$(cargo xtask soak --list | jq --raw-input . | jq --slurp --compact-output .)
+          checks=$(cargo xtask soak --list | sort | jq --raw-input . | jq --slurp --compact-output .)
           echo "checks=$checks" >>"$GITHUB_OUTPUT"
 
   soak:
@@ -64,8 +64,8 @@ jobs:
           apt-get install -y --no-install-recommends openjdk-17-jdk-headless maven python3-venv
       - name: ${{ matrix.check }}
         run: |
+          trap 'grep -E "^(failed|skipped|retried): " soak.log >>"$GITHUB_STEP_SUMMARY" || true' EXIT
           cargo xtask soak "$CHECK" | tee soak.log
-          grep -E '^(skipped|retried): ' soak.log >>"$GITHUB_STEP_SUMMARY" || true
           # This machine must meet every need.
           ! grep -q '^skipped: ' soak.log
 

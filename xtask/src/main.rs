@@ -40,9 +40,11 @@ const USAGE: &str = "usage: cargo xtask <chore>
   ci --full                the same, then the checks for macOS and of the libraries' API
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
-  rotation [--slice N] [--seconds N] [--background FILE] [--list]
+  rotation [--list] [--jobs N] [--budget SECONDS] [--limit SECONDS] [--background FILE]
                            run the checks of .ci/checks.txt that this commit gets
-  soak [--list | COMMAND]  run the checks that fit no slice, or one of them
+  rotation --all [--list] [--jobs N]
+                           run every check that has not yet passed at this commit, oldest first
+  soak [--list | COMMAND]  run the checks that are too long for .ci/run, or one of them
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
   dist [--program PATH] [artefact]...
@@ -81,7 +83,8 @@ const USAGE: &str = "usage: cargo xtask <chore>
   fuzz <target> <seconds>  run a fuzz target; needs cargo-fuzz and a nightly compiler";
 
 fn main() -> ExitCode {
-    match run() {
+    let command = Vec::from_iter(std::env::args().skip(1)).join(" ");
+    match rotation::recorded(&command, run) {
         Ok(()) => ExitCode::SUCCESS,
         Err(error) => {
             eprintln!("error: {error:#}");

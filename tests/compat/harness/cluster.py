@@ -6,6 +6,7 @@ import signal
 import socket
 import subprocess
 import sys
+from collections import deque
 from contextlib import ExitStack
 
 from waiting import Failure
@@ -13,6 +14,10 @@ from waiting import Failure
 os.environ.setdefault("KLAMM_SCOPE", f"compat-{os.getpid()}")
 # Leaves all blocks, so that no node and no program goes on running.
 signal.signal(signal.SIGTERM, lambda *_: sys.exit("ended by SIGTERM"))
+# `cargo xtask rotation` gives each of the scenarios that run at the same time its own ports.
+PORTS = range(*map(int, os.environ.get("KLAMM_XTASK_PORTS", "20000..30000").split("..")))
+# A port looks free while its server has not started yet or is killed, so recent ports are not reused.
+_recent_ports = deque(maxlen=500)
 
 
 class Cluster:
@@ -78,11 +83,15 @@ class Cluster:
 def free_ports(count):
     """The first of so many ports in a row. The system does not give these to others by itself."""
     while True:
-        first = random.randrange(20000, 30000)
+        first = random.randrange(PORTS.start, PORTS.stop - count)
+        ports = range(first, first + count)
+        if any(port in _recent_ports for port in ports):
+            continue
         with ExitStack() as held:
             try:
-                for port in range(first, first + count):
+                for port in ports:
                     held.enter_context(socket.create_server(("127.0.0.1", port)))
             except OSError:
                 continue
+            _recent_ports.extend(ports)
             return first

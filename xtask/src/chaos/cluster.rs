@@ -16,6 +16,7 @@ use super::directories::{self, DIRECTORIES, FIRST_DIRECTORY};
 use super::faults::{Fault, Kind};
 use super::nodes::Nodes;
 use super::tier::Tier;
+use crate::rotation::lanes;
 use crate::tool::COMMAND_SECONDS_MAX;
 use crate::workspace;
 
@@ -259,10 +260,11 @@ pub(super) fn copied(program: &Path, folder: &Path) -> Result<PathBuf> {
 /// The first of [`PORTS_AT_ONCE`] ports on which nobody listens.
 fn free_ports() -> Result<u16> {
     let is_free = |port| TcpListener::bind((Ipv4Addr::LOCALHOST, port)).is_ok();
+    let ports = lanes::own_ports().unwrap_or(PORTS);
     // Two runs that begin at the same time look at different ports first.
-    let blocks = PORTS.len() / usize::from(PORTS_AT_ONCE);
+    let blocks = ports.len() / usize::from(PORTS_AT_ONCE);
     let begin = std::process::id() as usize % blocks;
-    let firsts = PORTS.step_by(PORTS_AT_ONCE.into()).cycle().skip(begin).take(blocks);
+    let firsts = ports.step_by(PORTS_AT_ONCE.into()).cycle().skip(begin).take(blocks);
     let mut free = firsts.filter(|first| (*first..first + PORTS_AT_ONCE).all(is_free));
     free.next().context("find free ports: there are none")
 }

@@ -30,7 +30,7 @@ use anyhow::{Context, Result, ensure};
 use crate::bench::record_counts;
 use crate::launcher::RUN_KAFKA;
 use crate::stages::{self, Stage};
-use crate::workspace;
+use crate::{dist, rotation, workspace};
 
 const SCENARIOS: &[Stage] = &[
     Stage { name: "golden", work: golden::compare },
@@ -158,13 +158,22 @@ const LONG_SCENARIOS: &[Stage] = &[
 /// After `clients` and `clients-secured` come names of clients; `clients-kafka` runs them against
 /// Apache Kafka. `--program PATH` before them names another build of Klamm.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
+    run_with(root, arguments, run_recorded)
+}
+
+fn run_with(
+    root: &Path,
+    arguments: &[String],
+    run_scenarios: fn(&Path, &[Stage]) -> Result<()>,
+) -> Result<()> {
     match arguments {
         [option, path, rest @ ..] if option == "--program" => {
             program::choose(path)?;
-            run(root, rest)
+            // A pass of another build says nothing about this tree, so it is not recorded.
+            run_with(root, rest, stages::run)
         }
-        [] => stages::run(root, &DEFAULT_GROUPS.concat()),
-        [full] if full == "--full" => stages::run(root, &Vec::from_iter(all().copied())),
+        [] => run_scenarios(root, &DEFAULT_GROUPS.concat()),
+        [full] if full == "--full" => run_scenarios(root, &Vec::from_iter(all().copied())),
         [name, clients @ ..] if name == "clients" && !clients.is_empty() => {
             clients::compare_named(root, clients)
         }
@@ -177,9 +186,16 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
         }
         names => {
             let chosen: Result<Vec<Stage>> = names.iter().map(|name| scenario(name)).collect();
-            stages::run(root, &chosen?)
+            run_scenarios(root, &chosen?)
         }
     }
+}
+
+/// Records the pass of each scenario for the rotation, even if a later scenario fails.
+fn run_recorded(root: &Path, scenarios: &[Stage]) -> Result<()> {
+    stages::run_named(scenarios.iter().map(|&Stage { name, work }| {
+        (name, move || rotation::recorded(&format!("compat {name}"), || work(root)))
+    }))
 }
 
 /// Apache Kafka itself runs here, which every comparison with a live broker builds on.
@@ -193,9 +209,11 @@ fn fetch_kafka(root: &Path) -> Result<()> {
     workspace::output(tool.args(["kafka-storage", "random-uuid"])).map(drop)
 }
 
-/// Only the release build aborts at a panic and embeds the console's pages.
+/// Tests the binary that the packages and the image contain. Unlike the build of the other
+/// scenarios, this binary is optimized, aborts at a panic and embeds the console's pages.
 fn check_release_binary(root: &Path) -> Result<()> {
-    let program = workspace::built_for_release(root, "klamm")?;
+    dist::run(root, &["binary".to_owned()])?;
+    let program = root.join("target/dist/klamm");
     let symbols = workspace::output(Command::new("nm").arg(&program))?;
     ensure!(symbols.is_empty(), "check the release binary: it is not stripped");
     tour::take_with(root, &program)?;

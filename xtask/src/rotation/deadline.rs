@@ -1,71 +1,71 @@
-//! Decides whether a planned check still fits the time limit, on a machine of any speed.
+//! Decides whether a planned check still fits the time of a run, on a machine of any speed.
 //!
 //! Invariants:
-//! - The checks that always run are never skipped or stopped.
-//! - No other check runs beyond the limit, or into the time of unfinished background work, which
-//!   gets no processor while a check compiles.
+//! - A required check is never skipped, and is stopped only if it hangs.
+//! - No due check runs beyond the limit, and no other check runs beyond the budget.
 
-use super::table::{Check, Schedule};
+use super::plan::{Planned, Priority};
+use super::table::Check;
 
-/// The time that the background work of `.ci/run` needs on two cores.
-const BACKGROUND_SECONDS: u64 = 1000;
-/// A check that takes this multiple of the expected time hangs.
+/// A check hangs if it takes this multiple of the expected time, and the time for set-up.
 const HANG_FACTOR: u64 = 4;
-/// Even a short check may have to compile, or to wait for Cargo's lock.
-const HANG_SECONDS_MIN: u64 = 1000;
 
+/// The times of a run, in seconds.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Deadline {
-    seconds: u64,
-    /// The sums of the estimates and of the times of the checks that have run.
+    /// The time after the start at which the run should end.
+    pub(super) budget: u64,
+    /// The time after the start at which due checks must have ended.
+    pub(super) limit: u64,
+    /// The time that even a short check may need to download or compile.
+    pub(super) setup: u64,
+}
+
+/// The sums of the estimates and of the durations of the checks that have ended.
+#[derive(Debug, Clone, Copy, Default)]
+pub(super) struct Pace {
     estimated: u64,
     taken: u64,
 }
 
+/// The time after which a check is stopped.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Admission {
-    Unlimited,
-    /// The check is stopped after this time. That is a failure only if it hangs.
-    Limited {
-        seconds: u64,
-        hangs: bool,
-    },
-    /// It fits only if the background work ends soon enough.
-    Wait,
-    Skip,
+pub(super) struct Allowance {
+    pub(super) seconds: u64,
+    /// Whether a check that needs longer hangs, which is a failure.
+    pub(super) is_ample: bool,
 }
 
 impl Deadline {
-    pub(super) const NONE: Self = Self::after(u64::MAX);
+    /// Returns `None` if the check is not expected to end in time.
+    pub(super) fn admit(
+        &self,
+        planned: Planned<'_>,
+        pace: Pace,
+        elapsed: u64,
+    ) -> Option<Allowance> {
+        let end = match planned.priority {
+            Priority::Required => u64::MAX,
+            Priority::Due => self.limit,
+            Priority::Changed | Priority::Spare => self.budget.min(self.limit),
+        };
+        let (expected, left) = (pace.expected(planned.check), end.saturating_sub(elapsed));
+        let ample = self.setup + HANG_FACTOR * expected;
+        (expected <= left)
+            .then_some(Allowance { seconds: left.min(ample), is_ample: left >= ample })
+    }
+}
 
-    pub(super) const fn after(seconds: u64) -> Self {
-        Self { seconds, estimated: 0, taken: 0 }
+impl Pace {
+    pub(super) fn add(&mut self, check: &Check<'_>, seconds: u64) {
+        self.estimated += u64::from(check.seconds);
+        self.taken += seconds;
     }
 
     /// Expects the check to exceed its estimate by the same factor as the previous checks.
-    pub(super) fn admit(&self, check: &Check<'_>, elapsed: u64, has_background: bool) -> Admission {
-        if check.schedule == Schedule::Always || self.seconds == Self::NONE.seconds {
-            return Admission::Unlimited;
-        }
+    fn expected(self, check: &Check<'_>) -> u64 {
         let estimate = u64::from(check.seconds);
-        let expected = (estimate * self.taken).checked_div(self.estimated).unwrap_or(0);
-        let (expected, left) = (expected.max(estimate), self.seconds.saturating_sub(elapsed));
-        let seconds = left.saturating_sub(if has_background { BACKGROUND_SECONDS } else { 0 });
-        if expected > left {
-            Admission::Skip
-        } else if expected > seconds {
-            Admission::Wait
-        } else {
-            Admission::Limited {
-                seconds,
-                hangs: seconds >= HANG_SECONDS_MIN.max(HANG_FACTOR * expected),
-            }
-        }
-    }
-
-    pub(super) fn after_check(self, check: &Check<'_>, seconds: u64) -> Self {
-        let estimated = self.estimated + u64::from(check.seconds);
-        Self { estimated, taken: self.taken + seconds, ..self }
+        (estimate * self.taken).checked_div(self.estimated).unwrap_or(0).max(estimate)
     }
 }
 
@@ -74,34 +74,31 @@ mod tests {
     use super::super::table;
     use super::*;
 
-    const TABLE: &str = "[always]\na | 20\n[slice 1]\nb | 60\nc | 20";
-
-    /// The checks that run within 100 s if each takes this multiple of its estimate.
-    fn admitted(slowdown: u64) -> String {
-        let (mut deadline, mut admitted) = (Deadline::after(100), String::new());
-        for check in &table::parse(TABLE).unwrap() {
-            if deadline.admit(check, deadline.taken, false) != Admission::Skip {
-                deadline = deadline.after_check(check, slowdown * u64::from(check.seconds));
-                admitted += check.command;
-            }
-        }
-        admitted
+    /// The allowance of a check of 100 s, after a check that took this multiple of its estimate.
+    fn allowance(priority: Priority, slowdown: u64, elapsed: u64) -> Option<(u64, bool)> {
+        let (check, mut pace) = (&table::parse("[soak]\na | 100").unwrap()[0], Pace::default());
+        pace.add(check, slowdown * 100);
+        let deadline = Deadline { budget: 1000, limit: 2000, setup: 50 };
+        let allowance = deadline.admit(Planned { check, priority }, pace, elapsed)?;
+        Some((allowance.seconds, allowance.is_ample))
     }
 
     #[test]
-    fn a_slow_machine_skips_only_what_does_not_fit() {
-        assert_eq!([1, 2, 10].map(admitted), ["abc", "ac", "a"]);
+    fn each_priority_has_its_own_end() {
+        let priorities = [Priority::Required, Priority::Due, Priority::Changed, Priority::Spare];
+        let at = |elapsed| priorities.map(|priority| allowance(priority, 1, elapsed));
+        let (ample, short) = (Some((450, true)), Some((100, false)));
+        assert_eq!(at(0), [ample; 4]);
+        assert_eq!(at(900), [ample, ample, short, short]);
+        assert_eq!(at(1900), [ample, short, None, None]);
+        assert_eq!(at(9000), [ample, None, None, None]);
     }
 
     #[test]
-    fn a_check_leaves_the_time_of_unfinished_background_work() {
-        let (checks, deadline) = (table::parse(TABLE).unwrap(), Deadline::after(2000));
-        let limited = |seconds, hangs| Admission::Limited { seconds, hangs };
-        let admit = |elapsed, has_background| deadline.admit(&checks[1], elapsed, has_background);
-        assert_eq!(
-            [admit(900, true), admit(900, false)],
-            [limited(100, false), limited(1100, true)]
-        );
-        assert_eq!([admit(950, true), admit(1950, true)], [Admission::Wait, Admission::Skip]);
+    fn a_slow_machine_skips_earlier_and_a_fast_machine_does_not_skip_later() {
+        assert_eq!(allowance(Priority::Spare, 3, 700), Some((300, false)));
+        assert_eq!(allowance(Priority::Spare, 3, 701), None);
+        assert_eq!(allowance(Priority::Spare, 0, 901), None);
+        assert_eq!(allowance(Priority::Required, 3, 0), Some((1250, true)));
     }
 }

@@ -1,100 +1,165 @@
-//! Runs the checks of `.ci/checks.txt`: those that a commit gets, or the soak tests.
+//! Runs the checks of `.ci/checks.txt`: those that a commit gets, the soak tests, or all of them.
 //!
-//! Each check is a process of its own. A check that does not run gets a line that starts with
-//! `skipped: `, which `.ci/run` repeats in its summary.
+//! `plan` orders the checks by the age of their last pass, which `passes` remembers. `runner`
+//! executes a plan, and leaves its decisions to `deadline` and `lanes`.
+//!
+//! Invariant: a pass is recorded only for the exact command of a row, whether the runner or a
+//! person has started the command.
 
 mod deadline;
+pub(crate) mod lanes;
+mod options;
+mod passes;
 pub(crate) mod plan;
+mod processes;
+mod report;
+mod runner;
 pub(crate) mod table;
 
-use std::cell::Cell;
 use std::env;
-use std::fs;
-use std::path::Path;
-use std::process::{Command, Stdio};
-use std::thread::sleep;
-use std::time::{Duration, Instant};
+use std::path::{Path, PathBuf};
+use std::process::Command;
+use std::slice;
+use std::time::Instant;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
 
-use self::deadline::{Admission, Deadline};
-use self::table::{Check, SLICES_MAX, Schedule};
-use crate::{stages, workspace};
+use self::deadline::Deadline;
+use self::options::Options;
+use self::passes::{Pass, Passes};
+use self::plan::Planned;
+use self::report::Outcome;
+use self::runner::Runner;
+use self::table::{Check, Schedule};
+use crate::own_process::last_lines;
+use crate::workspace;
 
 /// Commits count as recent if they are at most this much older than HEAD.
 const RECENT_SECONDS: u64 = 12 * 60 * 60;
-/// The exit code of `.ci/install` for a need that this machine cannot meet.
-const UNAVAILABLE: i32 = 77;
+/// The time that a check may need for its first downloads, or to wait for Cargo's lock.
+const SETUP_SECONDS: u64 = 1000;
+/// The time for set-up if the check may also have to build the workspace.
+const BUILD_SECONDS: u64 = 3600;
 
-/// `rotation [--slice N] [--seconds N] [--background FILE] [--list]`. The file exists until the
-/// background work has ended.
+/// The checks that a command asks for.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Selection<'a> {
+    Rotation,
+    All,
+    /// The soak test with this command, or all soak tests if the command is empty.
+    Soak(&'a str),
+}
+
+/// `rotation [--all] [--list] [--jobs N] [--budget SECONDS] [--limit SECONDS] [--background FILE]`
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    let commit = git(root, &["rev-parse", "HEAD"])?;
-    let commit = commit.get(..8).and_then(|digits| u32::from_str_radix(digits, 16).ok());
-    let commit = commit.context("read the commit id")?;
-    let (mut slice, mut is_listing) = (plan::slice_of(commit), false);
-    let (mut deadline, mut background) = (Deadline::NONE, None);
-    let mut arguments = arguments.iter();
-    while let Some(argument) = arguments.next() {
-        match argument.as_str() {
-            "--list" => is_listing = true,
-            "--background" => {
-                background =
-                    Some(Path::new(arguments.next().context("--background takes a file")?));
-            }
-            "--seconds" => {
-                let seconds = arguments.next().and_then(|number| number.parse().ok());
-                deadline = Deadline::after(seconds.context("--seconds takes a number")?);
-            }
-            "--slice" => {
-                let number = arguments.next().and_then(|number| number.parse().ok());
-                let number = number.filter(|number| (1..=SLICES_MAX).contains(number));
-                slice = number.with_context(|| format!("--slice takes 1 to {SLICES_MAX}"))?;
-            }
-            _ => bail!("read option `{argument}`: `cargo xtask` lists those of `rotation`"),
-        }
-    }
-
-    let text = read_table(root)?;
-    let checks = table::parse(&text)?;
-    let changed = changed_paths(root)?;
-    let plan = plan::plan(&checks, commit, slice, &Vec::from_iter(changed.lines()));
-    println!("slice: {slice} of {SLICES_MAX}; `cargo xtask rotation --slice {slice}` repeats it");
-    for check in &plan.omitted {
-        println!("skipped: {}: its crates changed, but the time budget is used", check.command);
-    }
-    if is_listing {
-        list(&plan.selected);
-        return Ok(());
-    }
-    // The linters of `.ci/run` hold Cargo's lock while the checks run.
-    workspace::built(root, "klamm")?;
-    run_checks(root, &plan.selected, true, deadline, background)
+    let options = Options::parse(arguments)?;
+    run_selection(root, if options.is_all { Selection::All } else { Selection::Rotation }, &options)
 }
 
 /// `soak [--list | COMMAND]`
 pub(crate) fn soak(root: &Path, arguments: &[String]) -> Result<()> {
-    let text = read_table(root)?;
+    let (options, command) = if arguments == ["--list"] {
+        (arguments, String::new())
+    } else {
+        (&[][..], arguments.join(" "))
+    };
+    run_selection(root, Selection::Soak(&command), &Options::parse(options)?)
+}
+
+/// Does the work of `cargo xtask COMMAND`, and records a pass if the command has a row.
+///
+/// # Errors
+/// When the work fails. An unreadable table or cache only prevents the record.
+pub(crate) fn recorded(command: &str, work: impl FnOnce() -> Result<()>) -> Result<()> {
+    let Ok(root) = workspace::root() else { return work() };
+    let text = table::read(&root).unwrap_or_default();
+    let checks = table::parse(&text).unwrap_or_default();
+    let Some(check) = checks.iter().find(|check| check.command == command) else { return work() };
+    let commit = clean_commit(&root);
+    work()?;
+    record(&root, &mut Passes::load(slice::from_ref(check)), check, commit.as_deref());
+    Ok(())
+}
+
+fn run_selection(root: &Path, selection: Selection<'_>, options: &Options) -> Result<()> {
+    let start = Instant::now();
+    let text = table::read(root)?;
     let checks = table::parse(&text)?;
-    let mut selected: Vec<_> = checks.iter().filter(|it| it.schedule == Schedule::Soak).collect();
-    let wanted = arguments.join(" ");
-    if wanted == "--list" {
-        list(&selected);
+    let (head, commit) = (git(root, &["rev-parse", "HEAD"])?, clean_commit(root));
+    let mut passes = Passes::load(&checks);
+    let plan = select(root, selection, &plan::oldest_first(&checks, &passes, &head), &passes)?;
+    if options.is_listing {
+        plan.iter().for_each(|planned| println!("{}", planned.check.command));
         return Ok(());
     }
-    selected.retain(|check| wanted.is_empty() || check.command == wanted);
-    ensure!(!selected.is_empty(), "find soak test `{wanted}`: see `cargo xtask soak --list`");
-    run_checks(root, &selected, false, Deadline::NONE, None)
-}
-
-fn read_table(root: &Path) -> Result<String> {
-    fs::read_to_string(root.join(table::PATH)).with_context(|| format!("read {}", table::PATH))
-}
-
-fn list(checks: &[&Check<'_>]) {
-    for check in checks {
-        println!("{}", check.command);
+    // The linters of `.ci/run` hold Cargo's lock while the rotation runs. In the longer runs, each
+    // check calls Cargo itself, because some soak tests rebuild the programs with other features.
+    let is_built = selection == Selection::Rotation;
+    if is_built {
+        workspace::built(root, "klamm")?;
     }
+    // A build may have replaced this program, so `current_exe` may name a deleted file.
+    let program = PathBuf::from(env::args_os().next().context("find this program")?);
+    let setup = if is_built { SETUP_SECONDS } else { BUILD_SECONDS };
+    let runner = Runner {
+        root,
+        program: &program,
+        start,
+        deadline: Deadline { budget: options.budget, limit: options.limit, setup },
+        lane_count: options.lane_count,
+        background: options.background.as_deref(),
+        is_built,
+        keeps_going: selection != Selection::Rotation,
+    };
+    let ended = runner.run(plan, |check| record(root, &mut passes, check, commit.as_deref()));
+
+    let oldest_first = plan::oldest_first(&checks, &passes, &head);
+    let oldest = report::oldest(&oldest_first, &passes, passes::now());
+    println!("{}", [report::summary(&ended), oldest].concat().join("\n"));
+    let failed =
+        Vec::from_iter(ended.iter().filter(|it| it.has_failed()).map(|it| it.planned.check));
+    for check in &failed {
+        println!("\n=== the end of {}\n{}", check.command, last_lines(&runner.output_path(check)));
+    }
+    let failed = Vec::from_iter(failed.iter().map(|check| check.command));
+    ensure!(failed.is_empty(), "run checks: `{}` failed", failed.join("`, `"));
+    let is_complete = ended.iter().all(|ended| ended.outcome == Outcome::Passed);
+    ensure!(is_complete || selection != Selection::All, "run all checks: some were skipped");
+    Ok(())
+}
+
+fn select<'a>(
+    root: &Path,
+    selection: Selection<'_>,
+    oldest_first: &[&'a Check<'a>],
+    passes: &Passes,
+) -> Result<Vec<Planned<'a>>> {
+    match selection {
+        Selection::Rotation => {
+            Ok(plan::rotation(oldest_first, &Vec::from_iter(changed_paths(root)?.lines())))
+        }
+        Selection::All => Ok(plan::remaining(oldest_first, passes, clean_commit(root).as_deref())),
+        Selection::Soak(wanted) => {
+            let soak = oldest_first.iter().copied().filter(|it| it.schedule == Schedule::Soak);
+            let plan = plan::required(soak.filter(|it| wanted.is_empty() || it.command == wanted));
+            ensure!(!plan.is_empty(), "find soak test `{wanted}`: see `cargo xtask soak --list`");
+            Ok(plan)
+        }
+    }
+}
+
+/// Records a pass. The pass counts for a commit only if the working tree was at that commit both
+/// before and after the check.
+fn record(root: &Path, passes: &mut Passes, check: &Check<'_>, commit_before: Option<&str>) {
+    let commit = clean_commit(root).filter(|commit| Some(commit.as_str()) == commit_before);
+    passes.record(check, Pass { time: passes::now(), commit });
+}
+
+/// The id of HEAD, unless the working tree has uncommitted changes.
+fn clean_commit(root: &Path) -> Option<String> {
+    let changes = git(root, &["--no-optional-locks", "status", "--porcelain"]).ok()?;
+    let head = git(root, &["rev-parse", "HEAD"]).ok()?;
+    changes.is_empty().then(|| head.trim().to_owned())
 }
 
 /// The paths that recent commits and the working tree have changed, one per line.
@@ -110,76 +175,4 @@ fn changed_paths(root: &Path) -> Result<String> {
 fn git(root: &Path, arguments: &[&str]) -> Result<String> {
     let output = workspace::output(Command::new("git").args(arguments).current_dir(root))?;
     Ok(String::from_utf8_lossy(&output).into_owned())
-}
-
-fn run_checks(
-    root: &Path,
-    checks: &[&Check<'_>],
-    is_built: bool,
-    deadline: Deadline,
-    background: Option<&Path>,
-) -> Result<()> {
-    let start = Instant::now();
-    let mut available = Vec::new();
-    for check in checks {
-        match install(root, &check.needs)? {
-            Some(reason) => println!("skipped: {}: {reason}", check.command),
-            None => available.push(*check),
-        }
-    }
-    // A build may have replaced this program, so `current_exe` may name a deleted file.
-    let xtask = env::args_os().next().context("find this program")?;
-    let deadline = Cell::new(deadline);
-    let work = |check: &Check<'_>, admission| {
-        let (mut command, began) = (Command::new(&xtask), Instant::now());
-        if let Admission::Limited { seconds, .. } = admission {
-            command = Command::new("timeout");
-            command.args(["--signal=KILL", &seconds.to_string()]).arg(&xtask);
-        }
-        command.args(check.command.split(' ')).stdin(Stdio::null());
-        let status = command.envs(is_built.then_some((workspace::IS_BUILT, "true"))).status();
-        let status = status.context("start the check")?;
-        let taken = began.elapsed().as_secs();
-        deadline.update(|it| it.after_check(check, taken));
-        match admission {
-            Admission::Limited { seconds, hangs } if taken >= seconds && !status.success() => {
-                ensure!(!hangs, "it hangs");
-                skip(check);
-            }
-            _ => ensure!(status.success(), "{status}"),
-        }
-        Ok(())
-    };
-    let admit = |check| loop {
-        let has_background = background.is_some_and(Path::exists);
-        match deadline.get().admit(check, start.elapsed().as_secs(), has_background) {
-            Admission::Wait => sleep(Duration::from_secs(1)),
-            admission => return admission,
-        }
-    };
-    // Lazy, so that each check is admitted when the previous one has ended.
-    let admitted = available.into_iter().filter_map(|check| match admit(check) {
-        Admission::Skip => {
-            skip(check);
-            None
-        }
-        admission => Some((check.command, move || work(check, admission))),
-    });
-    stages::run_named(admitted)
-}
-
-fn skip(check: &Check<'_>) {
-    println!("skipped: {}: it does not end in time on this machine", check.command);
-}
-
-/// Returns the reason if this machine cannot meet one of the needs.
-fn install(root: &Path, needs: &[&str]) -> Result<Option<String>> {
-    let mut install = Command::new(root.join(".ci/install"));
-    let output =
-        install.args(needs).stderr(Stdio::inherit()).output().context("run .ci/install")?;
-    match output.status.code() {
-        Some(0) => Ok(None),
-        Some(UNAVAILABLE) => Ok(Some(String::from_utf8_lossy(&output.stdout).trim().to_owned())),
-        _ => bail!("install {}: {}", needs.join(", "), output.status),
-    }
 }

@@ -1,12 +1,12 @@
-//! Every check has a row in `.ci/checks.txt`, so none is left to rot, and every slice leaves time
-//! for any one check that a change selects.
+//! Every check has a row in `.ci/checks.txt`, so none is left to rot. Each row names only checks
+//! and folders that exist, and no row of the rotation is too long for `.ci/run`.
 
 use std::path::Path;
 
 use super::Finding;
 use super::files::TrackedFile;
 use crate::compat;
-use crate::rotation::plan::{self, SECONDS_MAX};
+use crate::rotation::plan::ROTATION_SECONDS_MAX;
 use crate::rotation::table::{self, Check, Schedule};
 
 pub(super) fn not_scheduled(files: &[TrackedFile]) -> Vec<Finding> {
@@ -39,13 +39,10 @@ fn violations(checks: &[Check<'_>], commands: &[String], files: &[TrackedFile]) 
         let rest = check.command.strip_prefix(command);
         rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
     };
-    let selectable = checks.iter().filter(|check| !check.folders.is_empty());
-    let reserve = selectable.map(|check| check.seconds).max().unwrap_or_default();
-    let seconds_max = SECONDS_MAX.saturating_sub(reserve);
     let mut messages = Vec::new();
     for command in commands {
         if !checks.iter().any(|check| runs(check, command)) {
-            messages.push(format!("`{command}` belongs to no slice or schedule"));
+            messages.push(format!("`{command}` has no row"));
         }
     }
     for check in checks {
@@ -57,13 +54,17 @@ fn violations(checks: &[Check<'_>], commands: &[String], files: &[TrackedFile]) 
                 messages.push(format!("`{}` names the missing folder {folder}", check.command));
             }
         }
-        if let Schedule::Slice(slice) = check.schedule
-            && plan::mandatory_seconds(checks, slice) > seconds_max
+        if check.schedule == Schedule::Rotation && check.seconds > ROTATION_SECONDS_MAX {
+            let limit = format!("takes more than {ROTATION_SECONDS_MAX} s");
+            messages.push(format!("`{}` {limit}; move its row to [soak]", check.command));
+        }
+        // A run of all checks omits a subset, so its superset must exist and must not be omitted.
+        if let Some(superset) = &check.superset
+            && !checks.iter().any(|other| other.command == superset && other.superset.is_none())
         {
-            messages.push(format!("slice {slice} takes more than {seconds_max} s"));
+            messages.push(format!("`{}` is a subset of the missing `{superset}`", check.command));
         }
     }
-    messages.dedup();
     messages
 }
 
@@ -78,27 +79,26 @@ mod tests {
 
     #[test]
     fn rows_and_checks_correspond() {
-        assert_eq!(found("[soak]\ncompat a --long | 1 | | crates/a"), [""; 0]);
-        let expected = ["`compat a` belongs to no slice or schedule", "`compat ab` is not a check"];
+        assert_eq!(found("[soak]\ncompat a --long | 1 | | | crates/a"), [""; 0]);
+        let expected = ["`compat a` has no row", "`compat ab` is not a check"];
         assert_eq!(found("[soak]\ncompat ab | 1"), expected);
     }
 
     #[test]
     fn a_missing_folder_is_found() {
         let expected = ["`compat a` names the missing folder crates/b"];
-        assert_eq!(found("[soak]\ncompat a | 1 | | crates/b"), expected);
+        assert_eq!(found("[soak]\ncompat a | 1 | | | crates/b"), expected);
     }
 
     #[test]
-    fn a_slice_beyond_the_budget_is_found() {
-        let text = format!("[always]\ncompat a | 1\n[slice 3]\ncompat a | {SECONDS_MAX}");
-        assert_eq!(found(&text), [format!("slice 3 takes more than {SECONDS_MAX} s")]);
+    fn a_check_that_is_too_long_for_the_rotation_is_found() {
+        let expected = ["`compat a` takes more than 300 s; move its row to [soak]"];
+        assert_eq!(found("[rotation]\ncompat a | 301\ncompat a --short | 300"), expected);
     }
 
     #[test]
-    fn a_slice_without_time_for_a_changed_folder_is_found() {
-        let seconds = SECONDS_MAX - 1;
-        let text = format!("[slice 1]\ncompat a | 2\n[soak]\ncompat a | {seconds} | | crates/a");
-        assert_eq!(found(&text), ["slice 1 takes more than 1 s"]);
+    fn a_subset_without_its_superset_is_found() {
+        let expected = ["`compat a` is a subset of the missing `compat a-long`"];
+        assert_eq!(found("[soak]\ncompat a | 1 | subset"), expected);
     }
 }
