@@ -36,9 +36,14 @@ pub mod properties;
 mod reader;
 mod record;
 pub mod share_consumer;
+pub mod state_topic;
 mod telemetry;
-pub mod topic_follower;
 pub mod topics;
+
+/// The part of [`state_topic`] that only reads a topic.
+pub mod topic_follower {
+    pub use crate::state_topic::{Replayer, TopicFollower};
+}
 
 pub use admin::Admin;
 pub use bytes::Bytes;

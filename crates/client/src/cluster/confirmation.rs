@@ -1,5 +1,6 @@
 //! Confirms an unexpected topic id with all brokers, before a caller concludes that the topic was
-//! recreated; and the leader of a partition with its followers.
+//! recreated; the leader of a partition with its followers; and the loss of a partition with all
+//! brokers.
 //!
 //! Not the job of this module: the decision (`agreement`), and retries.
 //!
@@ -11,9 +12,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::Uuid;
 use protocol::generated::MetadataRequest;
-use tokio::time::{Instant, timeout};
+use protocol::{ErrorCode, Uuid};
+use tokio::time::{Instant, timeout, timeout_at};
 
 use super::agreement::{confirming_broker, reported_id};
 use super::discovery::{METADATA_VERSION, Scope, metadata_request};
@@ -75,7 +76,7 @@ impl Cluster {
         let request = metadata_request(Scope::Named, &names);
         let mut exchanges = Vec::new();
         for node in followers.into_iter().filter_map(|id| cached.node(id)) {
-            exchanges.push(self.request_from(node, &request));
+            exchanges.push(self.request_from(node, &request, STEP_TIMEOUT));
         }
         for (report, response) in join_all(exchanges).await.into_iter().flatten() {
             let is_later = known().any(|(topic, partition)| {
@@ -88,6 +89,28 @@ impl Cluster {
                 let _ = self.update(|cached| cached.merged(&response, false, Instant::now()));
             }
         }
+    }
+
+    /// Whether all brokers report, within `wait`, that the topic is unknown or that the partition
+    /// has a lower leader epoch than in the cache. A healthy partition costs one request.
+    pub(crate) async fn is_lost(&self, partition: &TopicPartition, wait: Duration) -> bool {
+        let (cached, deadline) = (self.metadata(), Instant::now() + wait);
+        let epoch = |metadata: &Metadata| {
+            Some(metadata.topic(&partition.topic)?.partition(partition.partition)?.leader_epoch)
+        };
+        let lower_epochs = 0..epoch(&cached).unwrap_or(0);
+        let names = BTreeSet::from([partition.topic.clone()]);
+        let request = metadata_request(Scope::Named, &names);
+        for node in cached.nodes() {
+            let exchange = timeout_at(deadline, self.request_from(node, &request, wait));
+            let Ok(Some((report, _))) = exchange.await else { return false };
+            if report.topic_error(&partition.topic) != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+                && !epoch(&report).is_some_and(|it| lower_epochs.contains(&it))
+            {
+                return false;
+            }
+        }
+        !cached.nodes().is_empty()
     }
 
     /// As [`Self::refresh_confirmed`], given the result of a refresh of these topics.
@@ -113,7 +136,7 @@ impl Cluster {
         let request = metadata_request(Scope::Named, &names);
         let mut exchanges = Vec::new();
         for node in refreshed.nodes() {
-            exchanges.push(self.request_from(node, &request));
+            exchanges.push(self.request_from(node, &request, STEP_TIMEOUT));
         }
         let outcomes = join_all(exchanges).await;
         let (mut reports, mut responses) = (BTreeMap::new(), BTreeMap::new());
@@ -146,11 +169,12 @@ impl Cluster {
         &self,
         node: &Node,
         request: &MetadataRequest<'a>,
+        step_timeout: Duration,
     ) -> Option<(Metadata, Response<MetadataRequest<'a>>)> {
         let connecting = self.connection_to(&node.address, Purpose::CONTROL);
-        let connection = timeout(STEP_TIMEOUT, connecting).await.ok()?.ok()?;
+        let connection = timeout(step_timeout, connecting).await.ok()?.ok()?;
         let sending = connection.send(request, METADATA_VERSION);
-        let response = timeout(STEP_TIMEOUT, sending).await.ok()?.ok()?;
+        let response = timeout(step_timeout, sending).await.ok()?.ok()?;
         let report = {
             let decoded = response.decode().ok()?;
             Error::check(decoded.error_code, None).ok()?;

@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use client::admin::{ConfigResource, NewTopic};
-use client::topic_follower::{Replayer, TopicFollower};
+use client::state_topic::{Replayer, TopicFollower};
 use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, Properties, TopicPartition};
 use connect_api::drops::Drops;
 use connect_api::{Bytes, Error, Result};

@@ -25,8 +25,6 @@ mod registry;
 mod server;
 mod store;
 mod topic;
-mod watchdog;
-mod writer;
 
 pub use config::{Defaults, RegistryConfig};
 pub use server::{Environment, RegistryServer};

@@ -6,8 +6,6 @@
 
 use std::collections::VecDeque;
 
-/// The header with the nonce of that claim.
-pub(crate) const CLAIM_HEADER: &str = "klamm.claim";
 const CLAIM_COUNT_MAX: usize = 1000;
 
 /// The nonces of the latest claims.

@@ -9,7 +9,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::sync::lock;
+use client::state_topic::{Role, Standing, WriteError, Writer};
 use tokio::sync::{Mutex, Semaphore};
 use tokio::time::{Instant, sleep, timeout, timeout_at};
 use tracing::warn;
@@ -19,20 +19,17 @@ use crate::api::error::{
     SCHEMA_TOO_LARGE, STORE_ERROR, SUBJECT_NOT_FOUND, VERSION_NOT_FOUND,
 };
 use crate::api::{self, Outcome, Policy, Request};
-use crate::election::{Role, Standing};
 use crate::store::Store;
 use crate::topic::{RETRY_BACKOFF, Topic};
-use crate::writer::{WriteError, Writer};
 
 const MISSING: [u32; 3] = [SUBJECT_NOT_FOUND, VERSION_NOT_FOUND, SCHEMA_NOT_FOUND];
-/// Without the end offset after this time, a request is evaluated with the records so far.
-const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(1);
 /// Far below the default of `producer.id.expiration.ms`, which is a day.
 const RENEWAL_INTERVAL: Duration = Duration::from_secs(600);
 const CLAIM_BACKOFF: Duration = Duration::from_secs(1);
 /// Bounds the memory and the threads that parsing takes.
 const EVALUATION_COUNT_MAX: usize = 8;
 const NO_RESPONSE: &str = "the brokers do not respond";
+const DIVERGED: &str = "the topic has lost records or was recreated; see the registry's log";
 
 pub(crate) struct Registry {
     pub(crate) topic: Topic,
@@ -40,8 +37,6 @@ pub(crate) struct Registry {
     pub(crate) timeout: Duration,
     policy: Arc<Policy>,
     writer: Mutex<Writer>,
-    /// Until then, requests do not wait for brokers that have just failed to respond.
-    next_catch_up: std::sync::Mutex<Instant>,
     /// None if requests are evaluated on their own task, as in a simulation.
     evaluations: Option<Arc<Semaphore>>,
 }
@@ -62,8 +57,7 @@ impl Registry {
     ) -> Self {
         Self {
             topic,
-            standing: Arc::new(Standing::new()),
-            next_catch_up: std::sync::Mutex::new(Instant::now()),
+            standing: Standing::new(),
             timeout,
             policy: Arc::new(policy),
             writer: Mutex::new(Writer::new(url)),
@@ -78,7 +72,9 @@ impl Registry {
     ) -> ApiResult<Executed> {
         let is_ambiguous =
             request.is_by_id() && api::is_ambiguous(&self.topic.snapshot(), &self.policy, request);
-        let is_current = (!request.is_by_id() || is_ambiguous) && self.try_to_catch_up().await;
+        let is_current = (!request.is_by_id() || is_ambiguous)
+            && !self.topic.state.has_diverged()
+            && self.topic.follower.try_to_catch_up(self.timeout / 2).await;
         let (mut revision, mut outcome) = self.evaluate(request, deadline).await;
         let is_missing = outcome.as_ref().is_err_and(|it| MISSING.contains(&it.code));
         let may_be_elsewhere = is_ambiguous && self.topic.snapshot().contexts().len() > 1;
@@ -97,10 +93,10 @@ impl Registry {
         if !outcome.changes.is_empty() {
             self.topic.index_digests();
         }
-        let role = *self.standing.role.borrow();
+        let role = *self.standing.role().borrow();
         match role {
             _ if outcome.changes.is_empty() => return Ok(Executed::Body(outcome.body)),
-            _ if self.topic.state.has_diverged() => return Err(store_error(WriteError::Diverged)),
+            _ if self.topic.state.has_diverged() => return Err(store_error(DIVERGED)),
             Role::Excluded => {
                 let message =
                     "This registry serves only reads while another product holds its group";
@@ -115,26 +111,9 @@ impl Registry {
         })?
     }
 
-    /// Returns whether the store is up to date.
-    async fn try_to_catch_up(&self) -> bool {
-        if self.topic.state.has_diverged() || Instant::now() < *lock(&self.next_catch_up) {
-            return false;
-        }
-        let follower = &self.topic.follower;
-        let Ok(listed) = timeout(CATCH_UP_TIMEOUT, follower.end_offsets()).await else {
-            *lock(&self.next_catch_up) = Instant::now() + CATCH_UP_TIMEOUT;
-            return false;
-        };
-        let Ok([(partition, end)]) = listed.as_deref() else { return false };
-        // The brokers respond, so the records are worth a longer wait.
-        let read = follower.read_to(partition, *end);
-        matches!(timeout(self.timeout / 2, read).await, Ok(Ok(())))
-    }
-
     /// Keeps the topic claimed while this instance is the writer. It never returns.
     pub(crate) async fn maintain_claim(&self) {
-        let (mut role, mut claims) =
-            (self.standing.role.subscribe(), self.topic.state.claims.subscribe());
+        let (mut role, mut claims) = (self.standing.role(), self.topic.state.claims.subscribe());
         let mut is_due = false;
         loop {
             // The sender is part of this registry.
@@ -145,7 +124,7 @@ impl Registry {
             }
             let claim = async {
                 let mut writer = self.writer.lock().await;
-                writer.ensure_claim(&self.topic).await?;
+                self.ensure_claim(&mut writer).await?;
                 if is_due { writer.renew(&self.topic).await } else { Ok(()) }
             };
             match timeout(self.timeout, claim).await {
@@ -174,13 +153,13 @@ impl Registry {
             ApiError::new(OPERATION_TIMEOUT, "The change was not made: earlier ones take too long")
         })?;
         while self.standing.is_writer() {
-            let result = match writer.ensure_claim(&self.topic).await {
+            let result = match self.ensure_claim(&mut writer).await {
                 Ok(()) => {
                     if self.topic.snapshot().revision != revision {
                         let evaluated = self.evaluate(request, deadline).await;
                         (revision, outcome) = (evaluated.0, evaluated.1?);
                     }
-                    writer.append(&self.topic, &outcome.changes).await
+                    writer.append(&self.topic, &self.topic.encode(&outcome.changes)).await
                 }
                 Err(WriteError::Failed(error)) if error.is_retriable() => {
                     sleep(RETRY_BACKOFF).await;
@@ -194,15 +173,25 @@ impl Registry {
                 Err(error @ WriteError::TooLarge) => {
                     return Err(ApiError::new(SCHEMA_TOO_LARGE, error));
                 }
+                Err(WriteError::Diverged) => return Err(store_error(DIVERGED)),
                 Err(error) => return Err(store_error(error)),
             }
         }
         Ok(Executed::NeedsWriter)
     }
 
+    async fn ensure_claim(&self, writer: &mut Writer) -> Result<(), WriteError> {
+        if writer.ensure_claim(&self.topic).await? {
+            // Another registry may have deleted the schema with the highest id.
+            let changes = self.topic.snapshot().unrecorded_highest_ids();
+            writer.append(&self.topic, &self.topic.encode(&changes)).await?;
+        }
+        Ok(())
+    }
+
     async fn catch_up(&self, deadline: Instant) -> ApiResult<()> {
         if self.topic.state.has_diverged() {
-            return Err(store_error(WriteError::Diverged));
+            return Err(store_error(DIVERGED));
         }
         let read = timeout_at(deadline, self.topic.follower.read_to_end()).await;
         read.map_err(|_| store_error(NO_RESPONSE))?.map_err(store_error)

@@ -104,7 +104,7 @@ impl RegistryServer {
         }
         let (watched, stopping) = (Arc::clone(&registry), server.stopping.clone());
         server.tasks.spawn(async move {
-            stopping.run_until_cancelled(crate::watchdog::watch(&watched.topic)).await;
+            stopping.run_until_cancelled(watched.topic.watch()).await;
         });
         for Listener { acceptor, tls, address } in listeners {
             let is_loopback = acceptor.local_address().ip().to_canonical().is_loopback();
@@ -152,7 +152,7 @@ impl RegistryServer {
             tokio::select! {
                 biased;
                 () = stopping.cancelled() => {}
-                () = election::follow(&mut member, &registry.standing.role) => {}
+                () = registry.standing.follow(&mut member, election::log_outcome) => {}
                 () = registry.maintain_claim() => {}
             }
             member.leave().await;

@@ -10,25 +10,27 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::admin::{ConfigResource, NewTopic};
-use client::topic_follower::{Replayer, TopicFollower};
-use client::{Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, TopicPartition, Uuid};
+use client::state_topic::{CLAIM_HEADER, Claim, Replayer, StateTopic, TopicFollower};
+use client::{
+    Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, Header, Record, TopicPartition, Uuid,
+};
 use protocol::sync::lock;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
 
-use crate::lineage::{CLAIM_HEADER, Lineage};
-use crate::store::{Claim, Store};
+use crate::lineage::Lineage;
+use crate::store::{Change, Entry, Key, RawRecord, Store};
 use crate::{RegistryConfig, StartError};
 
 /// The header of a record whose schema has our canonical text.
-pub(crate) const OWN_HEADER: &str = "klamm.canonical";
+const OWN_HEADER: &str = "klamm.canonical";
 pub(crate) const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 const START_BACKOFF: Duration = Duration::from_secs(1);
 
 pub(crate) struct Topic {
-    pub(crate) partition: TopicPartition,
-    pub(crate) id: Uuid,
+    partition: TopicPartition,
+    id: Uuid,
     pub(crate) follower: TopicFollower,
     pub(crate) state: Arc<State>,
 }
@@ -87,8 +89,19 @@ impl Topic {
         Ok(Self { partition, id, follower, state })
     }
 
-    pub(crate) fn cluster(&self) -> &Cluster {
-        self.follower.admin().cluster()
+    /// Marks the state as diverged when the brokers have lost the topic.
+    pub(crate) async fn watch(&self) {
+        self.follower.wait_for_loss(&self.partition).await;
+        self.state.diverge();
+    }
+
+    pub(crate) fn encode(&self, changes: &[Change]) -> Vec<Record> {
+        let record = |RawRecord { key, value, is_own }| Record {
+            value: value.map(Into::into),
+            headers: Vec::from_iter(is_own.then(|| Header { key: OWN_HEADER.into(), value: None })),
+            ..Record::tombstone(&*self.partition.topic, key)
+        };
+        self.snapshot().encode(changes).into_iter().map(record).collect()
     }
 
     pub(crate) fn snapshot(&self) -> Store {
@@ -100,12 +113,35 @@ impl Topic {
     }
 }
 
+impl StateTopic for Topic {
+    fn follower(&self) -> &TopicFollower {
+        &self.follower
+    }
+
+    fn id(&self) -> Uuid {
+        self.id
+    }
+
+    fn latest_claim(&self) -> Option<Arc<Claim>> {
+        lock(&self.state.store).claim.clone()
+    }
+
+    fn has_diverged(&self) -> bool {
+        self.state.has_diverged()
+    }
+
+    fn encode_claim(&self, claim: Option<&Claim>) -> Vec<Record> {
+        let key = if claim.is_some() { Key::Writer } else { Key::Noop };
+        self.encode(&[(key, claim.cloned().map(Entry::Claim))])
+    }
+}
+
 impl State {
     pub(crate) fn has_diverged(&self) -> bool {
         self.has_diverged.load(Ordering::Relaxed)
     }
 
-    pub(crate) fn diverge(&self) {
+    fn diverge(&self) {
         if !self.has_diverged.swap(true, Ordering::Relaxed) {
             error!(
                 "the registry's topic has lost records or was recreated, so changes are refused. \
@@ -241,7 +277,7 @@ async fn check_compaction(
 
 #[cfg(test)]
 mod tests {
-    use client::{Header, TimestampType};
+    use client::TimestampType;
 
     use super::*;
 

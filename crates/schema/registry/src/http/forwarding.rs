@@ -8,6 +8,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use client::state_topic::Claim;
 use hyper::body::Bytes;
 use hyper::header::AUTHORIZATION;
 use hyper::http::request::Parts;
@@ -20,7 +21,6 @@ use tokio::time::{Instant, sleep, sleep_until};
 use super::Reply;
 use crate::api::error::{ApiError, ApiResult, FORWARDING_FAILED, UNKNOWN_LEADER};
 use crate::registry::Registry;
-use crate::store::Claim;
 use crate::topic::RETRY_BACKOFF;
 
 /// Its value is the generation of the claim that the sender has seen.

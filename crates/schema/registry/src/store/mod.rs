@@ -12,6 +12,7 @@ mod subject;
 
 use std::sync::Arc;
 
+use client::state_topic::Claim;
 use imbl::{OrdMap, OrdSet};
 use serde_json::Value;
 
@@ -57,15 +58,6 @@ pub(crate) struct Version {
     pub(crate) is_deleted: bool,
     /// The fields of its record that we do not know, which a soft deletion keeps.
     pub(crate) extras: Option<Arc<Object>>,
-}
-
-/// The statement of an instance that it is the writer.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Claim {
-    pub(crate) generation: u32,
-    /// Tells apart two claims of the same generation, of which the broker appends one.
-    pub(crate) nonce: String,
-    pub(crate) url: String,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

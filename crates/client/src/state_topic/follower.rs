@@ -7,15 +7,16 @@
 use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::pin::Pin;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::task::Poll;
 use std::time::Duration;
 
 use futures_core::Stream;
 use protocol::ErrorCode;
+use protocol::sync::lock;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
-use tokio::time::{Instant, sleep};
+use tokio::time::{Instant, sleep, timeout};
 
 use crate::admin::{Admin, OffsetSpec};
 use crate::consumer::{Consumer, SeekTo};
@@ -27,6 +28,10 @@ const PROPAGATION_TIMEOUT: Duration = Duration::from_secs(10);
 const PROPAGATION_BACKOFF: Duration = Duration::from_millis(250);
 /// The backoff after a failed fetch.
 const FETCH_BACKOFF: Duration = Duration::from_secs(1);
+const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(1);
+const LOSS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// Operators filter their logs by this name, so it does not follow the module's path.
+const LOG_TARGET: &str = "klamm_client::topic_follower";
 
 /// The state that a topic's records build. Its methods must not block.
 pub trait Replayer: Send + 'static {
@@ -52,6 +57,7 @@ impl<F: FnMut(ConsumerRecord) + Send + 'static> Replayer for F {
 pub struct TopicFollower {
     partitions: Vec<TopicPartition>,
     started: Instant,
+    next_catch_up: Mutex<Instant>,
     admin: Admin,
     progress: watch::Receiver<Progress>,
     _task: JoinSet<()>,
@@ -82,7 +88,8 @@ impl TopicFollower {
         let topic = partitions.first().map(|it| it.topic.clone()).unwrap_or_default();
         let (sender, progress) = watch::channel(Ok(BTreeMap::new()));
         let task = JoinSet::from_iter([follow(topic, consumer, replayer, sender)]);
-        Ok(Self { partitions, started: Instant::now(), admin, progress, _task: task })
+        let (started, next_catch_up) = (Instant::now(), Mutex::new(Instant::now()));
+        Ok(Self { partitions, started, next_catch_up, admin, progress, _task: task })
     }
 
     /// The partitions that it follows.
@@ -108,10 +115,34 @@ impl TopicFollower {
     /// When the end offsets cannot be listed, or reading fails with an error that is not retriable.
     pub async fn read_to_end(&self) -> Result<()> {
         let deadline = self.started + PROPAGATION_TIMEOUT;
-        for (partition, end) in retry_unknown_topic(deadline, || self.end_offsets()).await? {
-            self.read_to(&partition, end).await?;
+        self.read_to_each(retry_unknown_topic(deadline, || self.end_offsets()).await?).await
+    }
+
+    /// As [`Self::read_to_end`], for a caller that can also use stale state. Returns whether the
+    /// state is up to date. The end offsets have a timeout of one second, and the records then have
+    /// `read_timeout`. If the end offsets time out, calls in the next second fail immediately.
+    pub async fn try_to_catch_up(&self, read_timeout: Duration) -> bool {
+        if Instant::now() < *lock(&self.next_catch_up) {
+            return false;
         }
-        Ok(())
+        let Ok(listed) = timeout(END_OFFSETS_TIMEOUT, self.end_offsets()).await else {
+            *lock(&self.next_catch_up) = Instant::now() + END_OFFSETS_TIMEOUT;
+            return false;
+        };
+        let Ok(ends) = listed else { return false };
+        matches!(timeout(read_timeout, self.read_to_each(ends)).await, Ok(Ok(())))
+    }
+
+    /// Returns when two checks in a row find that the partition was deleted, or restored with a
+    /// lower leader epoch. The client ignores the metadata of such a partition as stale, so
+    /// requests would time out without a reason. A check runs every five seconds.
+    pub async fn wait_for_loss(&self, partition: &TopicPartition) {
+        let mut loss_count = 0;
+        while loss_count < 2 {
+            sleep(LOSS_CHECK_INTERVAL).await;
+            let is_lost = self.admin.cluster().is_lost(partition, LOSS_CHECK_INTERVAL).await;
+            loss_count = if is_lost { loss_count + 1 } else { 0 };
+        }
     }
 
     /// Waits until the records before the offset `end` are applied.
@@ -137,6 +168,13 @@ impl TopicFollower {
     pub async fn end_offsets(&self) -> Result<Vec<(TopicPartition, i64)>> {
         let listed = self.admin.list_offsets(&self.partitions, OffsetSpec::Latest).await;
         listed.into_iter().map(|(key, end)| Ok((key, end?.map_or(0, |it| it.offset)))).collect()
+    }
+
+    async fn read_to_each(&self, ends: Vec<(TopicPartition, i64)>) -> Result<()> {
+        for (partition, end) in ends {
+            self.read_to(&partition, end).await?;
+        }
+        Ok(())
     }
 }
 
@@ -174,7 +212,7 @@ async fn follow(
             Poll::Pending
         })
         .await;
-        tracing::warn!("read topic '{topic}': {error}");
+        tracing::warn!(target: LOG_TARGET, "read topic '{topic}': {error}");
         progress.send_modify(|progress| *progress = Err(error));
         sleep(FETCH_BACKOFF).await;
     }
