@@ -9,11 +9,10 @@ use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
 use net::timers::Timers;
-use net::tls::{TlsAcceptor, TlsConnector, TlsError};
+use net::tls::{Reloading, TlsContext, TlsError, Watch};
 use net::transport::Connection;
-use security::tls::{Certificate, Purpose, Timestamp, TrustStore};
+use security::tls::{Certificate, Purpose, Timestamp};
 use tokio::runtime::Handle;
-use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tracing::{info, warn};
 
@@ -28,30 +27,17 @@ pub(crate) struct Tls {
     settings: TlsSettings,
     runtime: Handle,
     timers: Timers,
-    loaded: Arc<Mutex<Loaded>>,
-}
-
-#[derive(Debug)]
-struct Loaded {
-    /// The outcome of the last read, so that each change is parsed and logged once.
-    files: Result<TlsFiles, String>,
-    context: Arc<Context>,
-}
-
-#[derive(Debug)]
-struct Context {
-    acceptor: TlsAcceptor,
-    connector: TlsConnector,
-    trust: TrustStore,
+    context: Reloading<TlsContext>,
 }
 
 impl Tls {
     pub(crate) fn load(settings: &TlsSettings, runtime: &Handle) -> Result<Arc<Self>, ConfigError> {
         let files = settings.read_files()?;
-        let loaded = Loaded { context: Context::load(settings, &files)?, files: Ok(files) };
+        let first = load_context(settings, &files)?;
+        let watches = Vec::from_iter(settings.reloads.then(|| watch(settings, files)));
+        let context = Reloading::new(first, watches);
         let (settings, runtime) = (settings.clone(), runtime.clone());
-        let loaded = Arc::new(Mutex::new(loaded));
-        Ok(Arc::new(Self { settings, runtime, timers: Timers::start(), loaded }))
+        Ok(Arc::new(Self { settings, runtime, timers: Timers::start(), context }))
     }
 
     /// Also returns the subject of the peer's certificate, if it has sent one. With
@@ -61,17 +47,19 @@ impl Tls {
         connection: Connection,
         hosts: Vec<String>,
     ) -> io::Result<(Connection, Option<String>)> {
-        let (tls, context) = (Arc::clone(self), self.context().await?);
+        let tls = Arc::clone(self);
         let handshake = async move {
+            let context = tls.context.current().await;
             let accepted = context.acceptor.accept_with_chain(connection, &tls.timers).await;
             let (connection, chain) = accepted.map_err(|error| failure(&tls.settings, &error))?;
             let Some((own, issuers)) = chain.split_first() else {
                 return Ok((connection, None));
             };
             let subject = Certificate::parse(own).map(|certificate| certificate.subject);
+            let trust = &context.stores.trust;
             let names_host = |host: &String| {
                 host.as_str().try_into().is_ok_and(|host| {
-                    context.trust.verify(own, issuers, Purpose::Client, Some(&host), now()).is_ok()
+                    trust.verify(own, issuers, Purpose::Client, Some(&host), now()).is_ok()
                 })
             };
             if tls.settings.verifies_client_host && !hosts.iter().any(names_host) {
@@ -93,8 +81,8 @@ impl Tls {
         connection: Connection,
         host: &str,
     ) -> io::Result<Connection> {
-        let (context, host) = (self.context().await?, host.to_owned());
-        self.run(async move { context.connector.connect(connection, &host).await })
+        let (context, host) = (self.context.clone(), host.to_owned());
+        self.run(async move { context.current().await.connector.connect(connection, &host).await })
             .await?
             .map_err(|error| failure(&self.settings, &error))
     }
@@ -108,48 +96,30 @@ impl Tls {
         task.spawn_on(handshake, &self.runtime);
         Ok(task.join_next().await.expect("a task was spawned")?)
     }
-
-    async fn context(&self) -> io::Result<Arc<Context>> {
-        let mut loaded = Arc::clone(&self.loaded).lock_owned().await;
-        if !self.settings.reloads {
-            return Ok(Arc::clone(&loaded.context));
-        }
-        let settings = self.settings.clone();
-        Ok(self.runtime.spawn_blocking(move || loaded.reload(&settings)).await?)
-    }
 }
 
-impl Loaded {
-    fn reload(&mut self, settings: &TlsSettings) -> Arc<Context> {
-        let files = settings.read_files().map_err(|error| error.to_string());
-        if files != self.files {
-            let load = |files| Context::load(settings, files).map_err(|error| error.to_string());
-            match files.as_ref().map_err(String::clone).and_then(load) {
-                Ok(context) => {
-                    info!("reloaded the stores of {}*", settings.prefix);
-                    self.context = context;
-                }
-                Err(reason) => warn!("{reason}; keeping the previous stores"),
-            }
-            self.files = files;
+/// A store may change together with its password file, so one watch covers all files.
+fn watch(settings: &TlsSettings, files: TlsFiles) -> Watch<TlsContext> {
+    let (source, settings) = (settings.clone(), settings.clone());
+    let read = move || source.read_files().map_err(|error| error.to_string());
+    Watch::new(Ok(files), read, move |_, files| {
+        let load = |files| load_context(&settings, files).map_err(|error| error.to_string());
+        let loaded = files.as_ref().map_err(String::clone).and_then(load);
+        match &loaded {
+            Ok(_) => info!("reloaded the stores of {}*", settings.prefix),
+            Err(reason) => warn!("{reason}; keeping the previous stores"),
         }
-        Arc::clone(&self.context)
-    }
+        loaded.ok()
+    })
 }
 
-impl Context {
-    fn load(settings: &TlsSettings, files: &TlsFiles) -> Result<Arc<Self>, ConfigError> {
-        files.load(|config, stores| {
-            for problem in stores.problems(&[], now()) {
-                warn!("{}keyStore.location: {problem}", settings.prefix);
-            }
-            Ok(Arc::new(Self {
-                acceptor: TlsAcceptor::new(config, stores, settings.client_auth)?,
-                connector: TlsConnector::new(config, stores)?,
-                trust: stores.trust.clone(),
-            }))
-        })
-    }
+fn load_context(settings: &TlsSettings, files: &TlsFiles) -> Result<TlsContext, ConfigError> {
+    files.load(|config, stores| {
+        for problem in stores.problems(&[], now()) {
+            warn!("{}keyStore.location: {problem}", settings.prefix);
+        }
+        TlsContext::new(config, stores, settings.client_auth)
+    })
 }
 
 fn failure(settings: &TlsSettings, error: &TlsError) -> io::Error {

@@ -20,7 +20,7 @@ mod verifier;
 use crate::timers::Timers;
 use crate::transport::Connection;
 use keys::Keys;
-use reloading::Reloading;
+use reloading::Built;
 use rustls::client::Resumption;
 use rustls::crypto::{CryptoProvider, aws_lc_rs};
 use rustls::pki_types::{CertificateDer, ServerName};
@@ -38,6 +38,7 @@ use verifier::Verifier;
 
 pub use error::TlsError;
 pub use machine_roots::machine_roots;
+pub use reloading::{Reloading, Watch};
 
 /// The longest time that a server waits for a rejected client to read the alert.
 const ALERT_TIMEOUT: Duration = Duration::from_secs(1);
@@ -45,11 +46,38 @@ const USABLE_VERSIONS: &str = "a TlsConfig has a cipher suite for each of its ve
 
 /// The server's side of TLS for one listener.
 #[derive(Clone)]
-pub struct TlsAcceptor(tokio_rustls::TlsAcceptor, Option<Reloading<tokio_rustls::TlsAcceptor>>);
+pub struct TlsAcceptor(
+    tokio_rustls::TlsAcceptor,
+    Option<Reloading<Built<tokio_rustls::TlsAcceptor>>>,
+);
 
 /// The client's side of TLS.
 #[derive(Clone)]
-pub struct TlsConnector(tokio_rustls::TlsConnector, Option<Reloading<tokio_rustls::TlsConnector>>);
+pub struct TlsConnector(
+    tokio_rustls::TlsConnector,
+    Option<Reloading<Built<tokio_rustls::TlsConnector>>>,
+);
+
+/// Both sides of TLS for a server that also connects to its peers, with the stores that they use.
+#[derive(Debug)]
+pub struct TlsContext {
+    pub stores: Stores,
+    pub acceptor: TlsAcceptor,
+    pub connector: TlsConnector,
+}
+
+impl TlsContext {
+    /// # Errors
+    /// When a private key is not supported, or does not belong to its certificate.
+    pub fn new(
+        config: &TlsConfig,
+        stores: Stores,
+        client_auth: ClientAuth,
+    ) -> Result<Self, StoreError> {
+        let acceptor = TlsAcceptor::new(config, &stores, client_auth)?;
+        Ok(Self { acceptor, connector: TlsConnector::new(config, &stores)?, stores })
+    }
+}
 
 impl TlsAcceptor {
     /// # Errors

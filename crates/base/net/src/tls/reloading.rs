@@ -1,9 +1,10 @@
-//! Acceptors and connectors that follow the files of their stores, for servers and clients that
-//! have no dynamic configuration.
+//! Values that follow the files of TLS stores, for servers and clients that have no dynamic
+//! configuration. [`Reloading`] detects the changes. Acceptors and connectors use it directly, and
+//! a server with other files or rules supplies its own [`Watch`].
 //!
 //! Invariants:
 //! - A handshake sees each file as it is, or else its last usable content. Open connections stay.
-//! - A store that cannot be used does not hold back the other one.
+//! - In an acceptor or a connector, a store that cannot be used does not hold back the other store.
 //! - Files are read outside the runtime's workers, by one thread at a time. All handshakes that
 //!   wait share the next reload, so many idle connections do not delay the others.
 //! - Contents are compared, not modification times, so a swapped symbolic link is noticed too.
@@ -15,10 +16,10 @@ use security::Secret;
 use security::tls::{ClientAuth, RenewalRules, StoreError, Stores, Timestamp, TlsConfig};
 use std::collections::BTreeMap;
 use std::error::Error;
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
+use std::{fmt, io};
 use tokio::sync::Mutex;
 use tracing::{info, warn};
 
@@ -27,27 +28,92 @@ const RENEWAL_RULES: RenewalRules<'static> =
     RenewalRules { allows_dn_changes: true, allows_san_changes: true, peer_purposes: &[] };
 
 type ReadFile = fn(&Path) -> io::Result<Vec<u8>>;
-type Build<T> = Box<dyn Fn(&TlsConfig, &Stores) -> Result<T, StoreError> + Send>;
+type Build<T> = Arc<dyn Fn(&TlsConfig, &Stores) -> Result<T, StoreError> + Send + Sync>;
 /// The content of a file, or the reason why it cannot be read.
 type Content = Result<Secret<Vec<u8>>, String>;
 
-/// A value that is built again when a store has changed. Clones share it.
-#[derive(Clone)]
-pub(super) struct Reloading<T> {
+/// A value that is replaced when its files have changed. Clones share the value.
+pub struct Reloading<T> {
     state: Arc<Mutex<State<T>>>,
     /// The number of reloads that have begun. It changes only while `state` is locked.
     reloads: Arc<AtomicU64>,
 }
 
+/// Files that are read together, and the replacement of a [`Reloading`] value when they change.
+pub struct Watch<T>(Box<Check<T>>);
+
+/// Reads the files, and returns the successor of the current value if there is one.
+type Check<T> = dyn FnMut(&T) -> Option<T> + Send;
+
 struct State<T> {
+    value: Arc<T>,
+    watches: Vec<Watch<T>>,
+}
+
+/// An acceptor or a connector of rustls, with the stores from which it was built.
+pub(super) struct Built<T> {
     config: TlsConfig,
-    read_file: ReadFile,
     build: Build<T>,
-    /// Makes each change be parsed and logged once. Without pipes, which can be read only once.
-    last_read: BTreeMap<PathBuf, Content>,
-    in_use: BTreeMap<PathBuf, Content>,
+    files: BTreeMap<PathBuf, Content>,
     stores: Stores,
     value: T,
+}
+
+impl<T: Send + Sync + 'static> Reloading<T> {
+    /// Without watches, the value never changes.
+    pub fn new(value: T, watches: Vec<Watch<T>>) -> Self {
+        let state = State { value: Arc::new(value), watches };
+        Self { state: Arc::new(Mutex::new(state)), reloads: Arc::default() }
+    }
+
+    /// Checks the watches in order, on a blocking thread of the current runtime, and returns the
+    /// resulting value.
+    pub async fn current(&self) -> Arc<T> {
+        let before = self.reloads.load(Ordering::SeqCst);
+        let mut state = Arc::clone(&self.state).lock_owned().await;
+        if state.watches.is_empty() || self.reloads.load(Ordering::SeqCst) != before {
+            return Arc::clone(&state.value);
+        }
+        self.reloads.fetch_add(1, Ordering::SeqCst);
+        run_blocking(move || {
+            let State { value, watches } = &mut *state;
+            for Watch(check) in watches {
+                if let Some(successor) = check(value) {
+                    *value = Arc::new(successor);
+                }
+            }
+            Arc::clone(value)
+        })
+        .await
+    }
+}
+
+impl<T> Watch<T> {
+    /// `last_read` is the content from which the first value was built. When the result of `read`
+    /// changes, `rebuild` gets the current value and the new content, so each change is parsed and
+    /// logged once. If `rebuild` returns `None`, the current value stays.
+    pub fn new<C: PartialEq + Send + 'static>(
+        mut last_read: C,
+        read: impl Fn() -> C + Send + 'static,
+        rebuild: impl Fn(&T, &C) -> Option<T> + Send + 'static,
+    ) -> Self {
+        Self(Box::new(move |current| {
+            let previous = std::mem::replace(&mut last_read, read());
+            if previous == last_read { None } else { rebuild(current, &last_read) }
+        }))
+    }
+}
+
+impl<T> Clone for Reloading<T> {
+    fn clone(&self) -> Self {
+        Self { state: Arc::clone(&self.state), reloads: Arc::clone(&self.reloads) }
+    }
+}
+
+impl<T> fmt::Debug for Reloading<T> {
+    fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
+        formatter.write_str("Reloading")
+    }
 }
 
 impl TlsAcceptor {
@@ -63,13 +129,13 @@ impl TlsAcceptor {
         let build = move |config: &TlsConfig, stores: &Stores| {
             Self::new(config, stores, client_auth).map(|acceptor| acceptor.0)
         };
-        let (first, reloading) = Reloading::load(config, read_file, Box::new(build))?;
+        let (first, reloading) = Built::load(config, read_file, Arc::new(build))?;
         Ok(Self(first, Some(reloading)))
     }
 
     pub(super) async fn current(&self) -> tokio_rustls::TlsAcceptor {
         match &self.1 {
-            Some(reloading) => reloading.current().await,
+            Some(reloading) => reloading.current().await.value.clone(),
             None => self.0.clone(),
         }
     }
@@ -84,75 +150,65 @@ impl TlsConnector {
         let build = |config: &TlsConfig, stores: &Stores| {
             Self::new(config, stores).map(|connector| connector.0)
         };
-        let (first, reloading) = Reloading::load(config, read_file, Box::new(build))?;
+        let (first, reloading) = Built::load(config, read_file, Arc::new(build))?;
         Ok(Self(first, Some(reloading)))
     }
 
     pub(super) async fn current(&self) -> tokio_rustls::TlsConnector {
         match &self.1 {
-            Some(reloading) => reloading.current().await,
+            Some(reloading) => reloading.current().await.value.clone(),
             None => self.0.clone(),
         }
     }
 }
 
-impl<T: Clone + Send + 'static> Reloading<T> {
-    /// Also returns the first value.
+impl<T: Clone + Send + Sync + 'static> Built<T> {
+    /// Returns the first value, and its successors with one watch for each file.
     fn load(
         config: &TlsConfig,
         read_file: ReadFile,
         build: Build<T>,
-    ) -> Result<(T, Self), StoreError> {
-        let mut in_use = BTreeMap::new();
+    ) -> Result<(T, Reloading<Self>), StoreError> {
+        let mut files = BTreeMap::new();
         for path in config.key_store.iter().chain(&config.trust_store).filter_map(|it| it.path()) {
-            in_use.entry(path.to_owned()).or_insert_with(|| read(read_file, path));
+            files.entry(path.to_owned()).or_insert_with(|| read(read_file, path));
         }
-        let stores = parse(config, &in_use)?;
-        let first = build(config, &stores)?;
-        let mut last_read = in_use.clone();
-        last_read.retain(|path, _| path.is_file());
-        let (config, value) = (config.clone(), first.clone());
-        let state = State { config, read_file, build, last_read, in_use, stores, value };
-        Ok((first, Self { state: Arc::new(Mutex::new(state)), reloads: Arc::default() }))
+        let stores = parse(config, &files)?;
+        let value = build(config, &stores)?;
+        // A pipe can be read only once, so it is not watched.
+        let watched = files.iter().filter(|(path, _)| path.is_file());
+        let watches =
+            watched.map(|(path, content)| Self::watch(path, content, read_file)).collect();
+        let built = Self { config: config.clone(), build, files, stores, value };
+        Ok((built.value.clone(), Reloading::new(built, watches)))
     }
 
-    async fn current(&self) -> T {
-        let before = self.reloads.load(Ordering::SeqCst);
-        let mut state = Arc::clone(&self.state).lock_owned().await;
-        if self.reloads.load(Ordering::SeqCst) != before {
-            return state.value.clone();
-        }
-        self.reloads.fetch_add(1, Ordering::SeqCst);
-        run_blocking(move || {
-            state.reload();
-            state.value.clone()
-        })
-        .await
-    }
-}
-
-impl<T> State<T> {
-    fn reload(&mut self) {
-        for path in Vec::from_iter(self.last_read.keys().cloned()) {
-            let content = read(self.read_file, &path);
-            if self.last_read.insert(path.clone(), content.clone()).as_ref() == Some(&content) {
-                continue;
-            }
-            match self.replace(&path, content) {
-                Ok(()) => info!("reloaded {} for new connections", path.display()),
+    fn watch(path: &Path, content: &Content, read_file: ReadFile) -> Watch<Self> {
+        let (source, path) = (path.to_owned(), path.to_owned());
+        let rebuild = move |current: &Self, content: &Content| {
+            let rebuilt = current.with_file(&path, content);
+            match &rebuilt {
+                Ok(_) => info!("reloaded {} for new connections", path.display()),
                 Err(error) => warn!("keeping the previous content of {}: {error}", path.display()),
             }
-        }
+            rebuilt.ok()
+        };
+        Watch::new(content.clone(), move || read(read_file, &source), rebuild)
     }
 
-    fn replace(&mut self, path: &Path, content: Content) -> Result<(), Box<dyn Error>> {
-        let mut files = self.in_use.clone();
-        files.insert(path.to_owned(), content);
+    fn with_file(&self, path: &Path, content: &Content) -> Result<Self, Box<dyn Error>> {
+        let mut files = self.files.clone();
+        files.insert(path.to_owned(), content.clone());
         let stores = parse(&self.config, &files)?;
         stores.check_renewal(&self.stores, RENEWAL_RULES, Timestamp(wall_ms() / 1000))?;
-        self.value = (self.build)(&self.config, &stores)?;
-        (self.in_use, self.stores) = (files, stores);
-        Ok(())
+        let value = (self.build)(&self.config, &stores)?;
+        Ok(Self {
+            config: self.config.clone(),
+            build: Arc::clone(&self.build),
+            files,
+            stores,
+            value,
+        })
     }
 }
 

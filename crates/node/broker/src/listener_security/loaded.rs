@@ -9,7 +9,7 @@ use net::connector::{ClientSecurity, Identity};
 use net::kerberos;
 use net::oauth::{FetchError, Files};
 use net::server::{ListenerSecurity, SaslAcceptor};
-use net::tls::{TlsAcceptor, TlsConnector};
+use net::tls::TlsContext;
 use security::Secret;
 use security::sasl::LoginConfig;
 use security::sasl::kerberos::{GssError, KerberosService};
@@ -29,18 +29,11 @@ pub(super) struct Loaded {
     pub(super) files: StoreFiles,
     /// The node's own certificates and their issuers, by subject.
     pub(super) expiry_dates: Vec<(String, Timestamp)>,
-    tls: Option<LoadedTls>,
+    tls: Option<TlsContext>,
     identity: Option<Identity>,
     kerberos: Option<Arc<KerberosService>>,
     /// Set by [`Self::with_validator`].
     validator: Option<Arc<JwksValidator>>,
-}
-
-#[derive(Debug)]
-struct LoadedTls {
-    stores: Stores,
-    acceptor: TlsAcceptor,
-    connector: TlsConnector,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Error)]
@@ -138,9 +131,7 @@ impl Loaded {
         let tls = settings.tls.as_ref().map(|tls| {
             let mut stores = Stores::parse(&tls.config, &files)?;
             stores.trust = stores.trust.with_default_roots(net::tls::machine_roots);
-            let acceptor = TlsAcceptor::new(&tls.config, &stores, tls.client_auth)?;
-            let connector = TlsConnector::new(&tls.config, &stores)?;
-            Ok::<_, StoreError>(LoadedTls { stores, acceptor, connector })
+            TlsContext::new(&tls.config, stores, tls.client_auth)
         });
         let tls = tls.transpose()?;
         let certificates = tls.iter().flat_map(|tls| tls.stores.own_certificates());

@@ -64,7 +64,7 @@ pub fn client_tls(lookup: &dyn Fn(&str) -> Option<String>) -> Result<TlsConnecto
     let mut properties = Properties::default();
     keys(CLIENTS).for_each(|key| properties.set(&key, &lookup(&key).unwrap_or_default()));
     let settings = TlsSettings::read(CLIENTS, &properties, &JavaOptions::default())?;
-    settings.read_files()?.load(TlsConnector::new)
+    settings.read_files()?.load(|config, stores| TlsConnector::new(config, &stores))
 }
 
 /// A message of `net` or `security`, with ZooKeeper's keys in place of Kafka's.
@@ -178,10 +178,10 @@ impl TlsFiles {
     /// Parses the stores, and passes them to `build`.
     pub(crate) fn load<T>(
         &self,
-        build: impl FnOnce(&TlsConfig, &Stores) -> Result<T, StoreError>,
+        build: impl FnOnce(&TlsConfig, Stores) -> Result<T, StoreError>,
     ) -> Result<T, ConfigError> {
         let Self { prefix, config, stores } = self;
-        let built = Stores::parse(config, stores).and_then(|stores| build(config, &stores));
+        let built = Stores::parse(config, stores).and_then(|stores| build(config, stores));
         built.map_err(|it| ConfigError::key(&format!("{prefix}*"), with_zookeeper_keys(prefix, it)))
     }
 }
