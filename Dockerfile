@@ -9,20 +9,33 @@ FROM docker.io/library/rust:1.95-bookworm AS build
 RUN apt-get update \
  && apt-get install -y --no-install-recommends busybox ca-certificates libgssapi-krb5-2 netcat-openbsd procps tzdata
 WORKDIR /source
-# Only what the binary needs, so that a change of the manual or of the image's files does not compile it again.
+# The default is one release build. `--build-arg PGO=true` compiles twice, for profile-guided optimization with LTO.
+ARG PGO=false
+
+# This layer compiles the external crates of the binary and of xtask, and depends only on the manifests.
+# Cargo trusts modification times, and the real sources can be older than the compiled stubs, so the layer cleans our crates.
+# A profile-guided build compiles every crate with its own flags, so it has no use for the release build here.
 COPY --from=manifests /manifests .
+RUN cargo fetch --locked --target host-tuple \
+ && cargo build --locked --package xtask && cargo clean --workspace \
+ && if [ "$PGO" = false ]; then \
+        cargo build --locked --release --package klamm && cargo clean --release --workspace; \
+    fi
+
+# Each build gets only the files that it needs, so that a change of the manual or of the image's files does not repeat it.
+# The binary uses no workspace member outside `crates`, so those members can remain stubs.
 COPY crates crates
+RUN if [ "$PGO" = false ]; then \
+        cargo build --locked --release --package klamm && mv target/release/klamm /klamm; \
+    fi
 COPY packaging/homebrew packaging/homebrew
 COPY tests/certificates tests/certificates
 COPY xtask xtask
-# `false` compiles once, without LTO and profile-guided optimisation.
-ARG PGO=true
-RUN if [ "$PGO" = false ]; then \
-        cargo build --locked --release --package klamm && mv target/release/klamm /klamm; \
-    else \
+RUN if [ "$PGO" != false ]; then \
         rustup component add llvm-tools \
-        && cargo run --locked --package xtask -- dist binary && mv target/dist/klamm /klamm && rm -r target/pgo; \
+        && cargo run --locked --package xtask -- dist --pgo binary && mv target/dist/klamm /klamm && rm -r target/pgo; \
     fi
+
 COPY . .
 RUN cargo xtask dist licenses \
  && packaging/image/assemble-root /klamm /image target/dist/THIRD-PARTY-LICENSES

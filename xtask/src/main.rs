@@ -47,7 +47,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   soak [--list | COMMAND]  run the checks that are too long for .ci/run, or one of them
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
-  dist [--program PATH] [artefact]...
+  dist [--pgo | --program PATH] [artefact]...
                            build the image and the packages into target/dist, with checksums
   compat [scenario]...     compare with Apache Kafka itself; needs Java 17, Maven, Python 3, Go,
                            Node.js

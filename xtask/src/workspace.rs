@@ -33,6 +33,16 @@ pub(crate) fn cargo(folder: &Path) -> Command {
     command
 }
 
+/// The text that the compiler prints for one option, such as `--version`.
+///
+/// # Errors
+/// When the compiler is missing or rejects the option.
+pub(crate) fn rustc_output(root: &Path, option: &str) -> Result<String> {
+    let rustc = std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into());
+    let text = output(Command::new(rustc).arg(option).current_dir(root))?;
+    Ok(String::from_utf8_lossy(&text).trim().to_owned())
+}
+
 /// Returns a Cargo command for all members. Every debug build goes through this function, so that
 /// all builds have the same features and share their libraries.
 pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {

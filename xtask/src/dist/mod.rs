@@ -4,6 +4,7 @@
 //! - The folder holds the files of one run only. `SHA256SUMS` lists them all and is written last.
 //! - Every artefact that contains the program also contains the third-party licences; the bare
 //!   binary has them beside it.
+//! - A run obtains the program once, so all its artefacts contain the same binary.
 
 mod archive;
 mod binary;
@@ -14,11 +15,12 @@ mod image;
 mod licenses;
 mod monitoring;
 
+use std::cell::OnceCell;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Result, bail, ensure};
 
 use crate::workspace;
 
@@ -46,7 +48,20 @@ struct Artefact {
 struct Dist<'a> {
     root: &'a Path,
     folder: PathBuf,
-    given_program: Option<PathBuf>,
+    source: Source,
+    /// The path of the program, set when the first artefact needs it.
+    program: OnceCell<PathBuf>,
+}
+
+/// The origin of the program in the artefacts.
+#[derive(PartialEq, Eq, Debug)]
+enum Source {
+    /// The default: one release build, as `cargo install` makes it.
+    Release,
+    /// `--pgo`: two builds and a training, with LTO.
+    ProfileGuided,
+    /// `--program`: an existing binary.
+    Given(PathBuf),
 }
 
 /// Builds the named artefacts, or all if none is named.
@@ -54,11 +69,13 @@ struct Dist<'a> {
 /// # Errors
 /// When an argument is invalid, or a tool is missing or fails.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    let (artefacts, given_program) = parse(arguments)?;
-    if let (Some(program), Ok(folder)) = (&given_program, root.join("target/dist").canonicalize()) {
+    let (artefacts, source) = parse(arguments)?;
+    if let (Source::Given(program), Ok(folder)) = (&source, root.join("target/dist").canonicalize())
+    {
         ensure!(!program.starts_with(folder), "read --program: each run empties target/dist");
     }
-    let dist = Dist { root, folder: workspace::empty_folder(root, "dist")?, given_program };
+    let folder = workspace::empty_folder(root, "dist")?;
+    let dist = Dist { root, folder, source, program: OnceCell::new() };
     for artefact in artefacts {
         println!("=== {}", artefact.name);
         (artefact.build)(&dist).with_context(|| format!("build artefact `{}`", artefact.name))?;
@@ -67,12 +84,20 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
 }
 
 impl Dist<'_> {
-    /// The binary of `--program`, or else the profile-guided build.
-    fn program(&self) -> Result<PathBuf> {
-        match &self.given_program {
-            Some(program) => Ok(program.clone()),
-            None => binary::best_available(self.root),
+    /// The path of the program, which is built on first use.
+    fn program(&self) -> Result<&Path> {
+        if let Some(program) = self.program.get() {
+            return Ok(program);
         }
+        let program = match &self.source {
+            Source::Release => {
+                println!("--- release build");
+                workspace::built_for_release(self.root, "klamm")?
+            }
+            Source::ProfileGuided => binary::optimised(self.root)?,
+            Source::Given(program) => program.clone(),
+        };
+        Ok(self.program.get_or_init(|| program))
     }
 
     /// The file with the third-party licences, written on first use.
@@ -97,21 +122,29 @@ fn copy_binary(dist: &Dist<'_>) -> Result<()> {
     dist.licenses().map(drop)
 }
 
-fn parse(arguments: &[String]) -> Result<(Vec<&'static Artefact>, Option<PathBuf>)> {
-    let (mut artefacts, mut program) = (Vec::new(), None);
+fn parse(arguments: &[String]) -> Result<(Vec<&'static Artefact>, Source)> {
+    let (mut artefacts, mut program, mut is_profile_guided) = (Vec::new(), None, false);
     let mut arguments = arguments.iter();
     while let Some(argument) = arguments.next() {
-        if argument == "--program" {
-            let path = arguments.next().context("read --program: the path is missing")?;
-            program = Some(fs::canonicalize(path).with_context(|| format!("find {path}"))?);
-        } else {
-            artefacts.push(artefact(argument)?);
+        match argument.as_str() {
+            "--pgo" => is_profile_guided = true,
+            "--program" => {
+                let path = arguments.next().context("read --program: the path is missing")?;
+                program = Some(fs::canonicalize(path).with_context(|| format!("find {path}"))?);
+            }
+            name => artefacts.push(artefact(name)?),
         }
     }
     if artefacts.is_empty() {
         artefacts.extend(ARTEFACTS);
     }
-    Ok((artefacts, program))
+    let source = match (program, is_profile_guided) {
+        (None, false) => Source::Release,
+        (None, true) => Source::ProfileGuided,
+        (Some(program), false) => Source::Given(program),
+        (Some(_), true) => bail!("read --pgo: the binary of --program is already built"),
+    };
+    Ok((artefacts, source))
 }
 
 fn artefact(name: &str) -> Result<&'static Artefact> {
@@ -156,6 +189,17 @@ mod tests {
     fn all_artefacts_are_built_unless_some_are_named() {
         assert_eq!(chosen("--program .").unwrap().len(), ARTEFACTS.len());
         assert_eq!(chosen("image --program . archive").unwrap(), ["image", "archive"]);
+    }
+
+    #[test]
+    fn the_program_is_a_release_build_unless_an_option_says_otherwise() {
+        let source = |words: &[&str]| {
+            parse(&Vec::from_iter(words.iter().map(|word| (*word).to_owned()))).unwrap().1
+        };
+        assert_eq!(source(&["image"]), Source::Release);
+        assert_eq!(source(&["image", "--pgo"]), Source::ProfileGuided);
+        assert_eq!(source(&["--program", "/"]), Source::Given("/".into()));
+        assert!(chosen("--pgo --program .").unwrap_err().starts_with("read --pgo"));
     }
 
     #[test]

@@ -1,11 +1,12 @@
-//! The binary of the packages and the image, with thin LTO and profile-guided optimisation: an
-//! instrumented build, the training, and an optimised build, all in `target/pgo`.
+//! The binary of `cargo xtask dist --pgo`, with thin LTO and profile-guided optimization: an
+//! instrumented build, the training, and an optimized build, all in `target/pgo`.
 //!
 //! Invariants:
 //! - Cargo sees the same settings in both builds; the flags that differ come from `rustc-wrapper`.
 //!   Another Cargo profile or `lto` setting would change the symbol names, so that the profile
 //!   matches nothing, and other `RUSTFLAGS` would compile the C libraries again.
 //! - The merged profile appears only after a complete training, so a run can resume at any step.
+//! - A missing `llvm-profdata` is an error, so that a release never gets a plain build unnoticed.
 
 mod processes;
 mod toolchain;
@@ -22,17 +23,8 @@ use toolchain::Toolchain;
 
 const SOURCES: &str = "xtask/src/dist/binary";
 
-/// The optimised binary, or a release build on a machine without `llvm-profdata`.
-pub(super) fn best_available(root: &Path) -> Result<PathBuf> {
-    if let Err(error) = Toolchain::find(root) {
-        println!("warning: building without profile-guided optimisation: {error:#}");
-        return workspace::built_for_release(root, "klamm");
-    }
-    optimised(root)
-}
-
 /// Runs the steps that are out of date, and returns the path of the binary, which has symbols.
-fn optimised(root: &Path) -> Result<PathBuf> {
+pub(super) fn optimised(root: &Path) -> Result<PathBuf> {
     let toolchain = Toolchain::find(root)?;
     let is_redirected = std::env::var_os("LLVM_PROFILE_FILE").is_some();
     ensure!(!is_redirected, "collect profiles: LLVM_PROFILE_FILE must not be set");

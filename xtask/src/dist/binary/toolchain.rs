@@ -19,25 +19,22 @@ pub(super) struct Toolchain {
 impl Toolchain {
     /// Looks in rustup's component `llvm-tools`, and then at `LLVM_PROFDATA`.
     pub(super) fn find(root: &Path) -> Result<Self> {
-        let rustc = PathBuf::from(env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-        let print = |program: &Path, option: &str| -> Result<String> {
-            let output = workspace::output(Command::new(program).arg(option).current_dir(root))?;
-            Ok(String::from_utf8_lossy(&output).trim().to_owned())
-        };
-        let required = llvm_major(&print(&rustc, "-vV")?)?;
+        let rustc = |option| workspace::rustc_output(root, option);
+        let required = llvm_major(&rustc("-vV")?)?;
         let advice = format!(
             "run `rustup component add llvm-tools`, set LLVM_PROFDATA to the llvm-profdata of \
-             LLVM {required}, or pack an existing binary with --program"
+             LLVM {required}, or omit --pgo"
         );
-        let libraries = PathBuf::from(print(&rustc, "--print=target-libdir")?);
+        let libraries = PathBuf::from(rustc("--print=target-libdir")?);
         let profdata = Some(libraries.with_file_name("bin/llvm-profdata"))
             .filter(|path| path.exists())
             .or_else(|| env::var_os("LLVM_PROFDATA").map(PathBuf::from))
             .with_context(|| format!("find llvm-profdata: {advice}"))?;
-        let found = print(&profdata, "--version").and_then(|text| llvm_major(&text));
+        let found = workspace::output(Command::new(&profdata).arg("--version").current_dir(root))
+            .and_then(|text| llvm_major(&String::from_utf8_lossy(&text)));
         let found = found.with_context(|| format!("check {}", profdata.display()))?;
         ensure!(found == required, "check {}: it is of LLVM {found}; {advice}", profdata.display());
-        Ok(Self { host: print(&rustc, "--print=host-tuple")?, profdata })
+        Ok(Self { host: rustc("--print=host-tuple")?, profdata })
     }
 }
 
