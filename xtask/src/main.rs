@@ -11,6 +11,7 @@
 )]
 
 mod bench;
+mod build_cost;
 mod certificates;
 mod chaos;
 mod ci;
@@ -47,6 +48,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   soak [--list | COMMAND]  run the checks that are too long for .ci/run, or one of them
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
+  build-cost [--record]    check or store the numbers of packages and programs, and the code size
   dist [--pgo | --program PATH] [artefact]...
                            build the image and the packages into target/dist, with checksums
   compat [scenario]...     compare with Apache Kafka itself; needs Java 17, Maven, Python 3, Go,
@@ -112,6 +114,7 @@ fn run() -> Result<()> {
         ("codegen", rest) => codegen::run(&root, rest),
         ("docs", []) => docs::write(&root),
         ("docs", [check]) if check == "--check" => docs::check(&root),
+        ("build-cost", arguments) => build_cost::run(&root, arguments),
         ("dist", arguments) => dist::run(&root, arguments),
         ("fuzz", [target, seconds]) => fuzz::run(&root, target, seconds),
         ("mutants", arguments) => mutants::run(&root, arguments),

@@ -11,7 +11,7 @@ use anyhow::{Context, Result, ensure};
 /// Set for a process whose parent has called [`built`].
 pub(crate) const IS_BUILT: &str = "KLAMM_XTASK_IS_BUILT";
 /// `.ci/run` sets this variable, so that its one build also has the known bugs of `mutants`.
-const WITH_MUTANTS: &str = "KLAMM_BUILD_MUTANTS";
+pub(crate) const WITH_MUTANTS: &str = "KLAMM_BUILD_MUTANTS";
 /// The option that compiles the known bugs. No bug is active unless `KLAMM_MUTANT` names it.
 pub(crate) const MUTANTS: &str = "--features=klamm-protocol/mutants";
 
@@ -61,7 +61,7 @@ pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {
 pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
     static HAS_BUILT: AtomicBool = AtomicBool::new(false);
     if !HAS_BUILT.load(Ordering::Relaxed) && std::env::var_os(IS_BUILT).is_none() {
-        run(whole(root, "build").args(["--quiet", "--bins", "--examples"]))?;
+        run(&mut build_programs(root))?;
         HAS_BUILT.store(true, Ordering::Relaxed);
     }
     Ok(target(root).join("debug").join(package))
@@ -73,6 +73,17 @@ pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
 /// When it does not build.
 pub(crate) fn built_example(root: &Path, name: &str) -> Result<PathBuf> {
     built(root, &format!("examples/{name}"))
+}
+
+/// Makes the same build as [`built`], and returns Cargo's JSON messages, which name every file of
+/// that build.
+///
+/// # Errors
+/// When it does not build.
+pub(crate) fn built_messages(root: &Path) -> Result<String> {
+    let format = "--message-format=json-render-diagnostics";
+    let messages = output(build_programs(root).arg(format))?;
+    Ok(String::from_utf8_lossy(&messages).into_owned())
 }
 
 /// As [`built`], optimised.
@@ -134,6 +145,12 @@ pub(crate) fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
     let mut paths: Vec<PathBuf> = paths.with_context(|| format!("list {}", folder.display()))?;
     paths.sort();
     Ok(paths)
+}
+
+fn build_programs(root: &Path) -> Command {
+    let mut command = whole(root, "build");
+    command.args(["--quiet", "--bins", "--examples"]);
+    command
 }
 
 fn target(root: &Path) -> PathBuf {
