@@ -10,6 +10,7 @@
 
 mod acls;
 mod beside;
+mod build;
 mod clients;
 mod cluster;
 mod counts;
@@ -65,6 +66,11 @@ const STEAL: &str = "steal_percent";
 /// When the arguments are not understood, something does not build, or a server or the client
 /// fails.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
+    if let [first, rest @ ..] = arguments
+        && first == "build"
+    {
+        return build::run(root, rest);
+    }
     let options = Options::read(arguments)?;
     measure_and_report(root, &options)?;
     if options.chosen == Chosen::Growth {
