@@ -1,6 +1,5 @@
 //! Records, partitions and offsets, as producers, consumers and the admin client exchange them.
 
-use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 use std::time::Duration;

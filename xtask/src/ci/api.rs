@@ -11,31 +11,13 @@ use anyhow::{Context, Result, ensure};
 
 use crate::workspace;
 
-/// The commit of 0.3.0.
-const RELEASE: &str = "a10b8d66";
+/// The commit of 0.4.0.
+const RELEASE: &str = "253fd514";
 /// The public libraries. `klamm-client` re-exports `protocol`.
 const LIBRARIES: [&str; 5] =
     ["protocol", "klamm_client", "klamm_streams", "klamm_connect", "klamm_connect_api"];
-/// Findings that are known, up to their location.
-const ACCEPTED: [&str; 15] = [
-    // Counters that only the library constructs, and a broker's request. The changelog names them.
-    "field FetchMetrics.reset_count ",
-    "field ProducerMetrics.failed_record_count ",
-    "field AssignReplicasToDirsRequest.log_reports ",
-    "field AssignReplicasToDirsRequest.damage_reports ",
-    // Re-exported from `rest` or `java`. The tool does not follow re-exports into other crates.
-    "function klamm_connect::path_segment,",
-    "struct klamm_connect::RestRequest,",
-    "struct klamm_connect::RestResponse,",
-    "mod protocol::java_number,",
-    "function protocol::java_number::double,",
-    "function protocol::java_number::float,",
-    "mod protocol::properties,",
-    "function protocol::properties::append,",
-    "function protocol::properties::parse,",
-    "function protocol::properties::parse_config,",
-    "struct protocol::properties::InvalidEscape,",
-];
+/// Findings that the changelog names, up to their location, such as `field Struct.name `.
+const ACCEPTED: &[&str] = &[];
 const RUSTDOC_FLAGS: &str = "-Z unstable-options --output-format=json --cap-lints=allow \
                              --document-private-items --document-hidden-items";
 
@@ -52,17 +34,20 @@ pub(super) fn check(root: &Path) -> Result<()> {
         command.arg("--current-rustdoc").arg(current.join(&file)).stderr(Stdio::inherit());
         let output = command.output().context("start cargo-semver-checks")?;
         let report = String::from_utf8_lossy(&output.stdout);
-        ensure!(output.status.success() || is_accepted(&report), "compare {library}:\n{report}");
+        ensure!(
+            output.status.success() || is_accepted(&report, ACCEPTED),
+            "compare {library}:\n{report}"
+        );
     }
     Ok(())
 }
 
 /// Whether a report has findings, and all of them are accepted. Without any, the tool has failed.
-fn is_accepted(report: &str) -> bool {
+fn is_accepted(report: &str, accepted: &[&str]) -> bool {
     let lists = report.split("Failed in:\n").skip(1);
     let findings = lists.flat_map(|list| list.lines().map_while(|line| line.strip_prefix("  ")));
     let findings = Vec::from_iter(findings);
-    let is_known = |finding: &&str| ACCEPTED.iter().any(|start| finding.starts_with(start));
+    let is_known = |finding: &&str| accepted.iter().any(|start| finding.starts_with(start));
     !findings.is_empty() && findings.iter().all(is_known)
 }
 
@@ -80,9 +65,7 @@ fn document(root: &Path, tree: &Path, destination: &Path) -> Result<PathBuf> {
     let target = root.join("target/api-build");
     let mut command = workspace::cargo(tree);
     command.args(["doc", "--quiet", "--locked", "--lib", "--no-deps"]);
-    // `protocol` has had its prefix only since the release. Cargo tries the patterns in order, and
-    // each must match a package that no earlier one has matched.
-    command.args(["--package", "*protocol", "--package", "klamm-*"]);
+    command.args(["--package", "klamm-*"]);
     // The JSON format is unstable, but the tool reads that of every stable compiler.
     command.env("RUSTC_BOOTSTRAP", "1").env("RUSTDOCFLAGS", RUSTDOC_FLAGS);
     workspace::run(command.arg("--target-dir").arg(&target))?;
@@ -96,7 +79,9 @@ mod tests {
 
     #[test]
     fn only_a_report_of_known_findings_is_accepted() {
-        let known = format!("--- failure a ---\n   ref: b\n\nFailed in:\n  {}c\n\n", ACCEPTED[0]);
+        let accepted = ["field FetchMetrics.reset_count "];
+        let is_accepted = |report: &str| is_accepted(report, &accepted);
+        let known = format!("--- failure a ---\n   ref: b\n\nFailed in:\n  {}c\n\n", accepted[0]);
         assert!(is_accepted(&known));
         assert!(!is_accepted(&format!("{known}Failed in:\n  struct klamm_client::Consumer, d\n")));
         assert!(!is_accepted(""));

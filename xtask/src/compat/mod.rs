@@ -212,7 +212,7 @@ fn fetch_kafka(root: &Path) -> Result<()> {
 /// Tests the binary that the packages and the image contain. Unlike the build of the other
 /// scenarios, this binary is optimized, aborts at a panic and embeds the console's pages.
 fn check_release_binary(root: &Path) -> Result<()> {
-    dist::run(root, &["binary".to_owned()])?;
+    dist::run(root, &["--pgo", "binary"].map(str::to_owned))?;
     let program = root.join("target/dist/klamm");
     let symbols = workspace::output(Command::new("nm").arg(&program))?;
     ensure!(symbols.is_empty(), "check the release binary: it is not stripped");

@@ -17,7 +17,7 @@ use protocol::generated::{
 };
 use protocol::sync::lock;
 use protocol::wire::Records;
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, ErrorCode};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};

@@ -40,12 +40,11 @@ mod tests;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::sync::{Arc, Mutex, OnceLock, Weak};
+use std::sync::{Arc, Mutex, Weak};
 
 use protocol::ErrorCode;
 use replica::{LogIntegrity, OfflineReason};
 use storage::directories::{LogDirectories, LogDirectory, TopicIdPartition};
-use tokio::sync::watch;
 use tokio::task::AbortHandle;
 
 pub use partition::append::{Ack, PendingAck, ProduceAppend, ProduceFailure};
@@ -71,7 +70,6 @@ pub use upkeep::schedule::{UpkeepSettings, start_upkeep};
 pub use upkeep::scrubbing::{has_record, other_replicas, start_scrubbing};
 
 use context::read_mostly::{ReadGuard, ReadMostly, WriteGuard};
-use context::signal::Signal;
 use partition::shared::PartitionsShared;
 use table::hosted::{Failure, Hosted, Table};
 use table::log_changes::LogChanges;

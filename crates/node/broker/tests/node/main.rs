@@ -1,6 +1,7 @@
 //! Tests that start whole nodes on simulated disks, with a network in memory and virtual time.
 
 #![allow(clippy::unwrap_used, reason = "a failure here fails a test")]
+#![allow(clippy::print_stdout, reason = "the test harness shows the output of a failed test")]
 
 mod acls;
 mod admission;

@@ -17,9 +17,7 @@ use super::local_partition::{LocalPartition, State};
 use super::log_effects::LogEffect;
 use super::shared::disk_activity::DiskOperation;
 use crate::replica_metadata::assignment_of;
-use protocol::ids::LeaderEpoch;
 use protocol::topic::{InvalidTopicName, TopicPartition};
-use replica::InvalidAssignment;
 use storage::directories::{CreateError, DeleteError, TopicIdPartition};
 use storage::log::LogError;
 
@@ -66,7 +64,7 @@ pub enum ReplicaError {
 
 impl LocalPartition {
     /// Takes what the metadata say by now, and has the log follow.
-    pub(super) async fn assign(&self) -> Result<(), ReplicaError> {
+    pub(crate) async fn assign(&self) -> Result<(), ReplicaError> {
         let _operation = self.disk_activity().begin_operation();
         let lifecycle = self.lifecycle.write().await;
         self.prepare_role().await;
@@ -90,7 +88,7 @@ impl LocalPartition {
 
     /// Takes what the metadata say if that changes no log: then appends and reads go on. None if it
     /// may.
-    pub(super) fn assign_at_once(
+    pub(crate) fn assign_at_once(
         &self,
         registration: &PartitionRegistration,
         image: &MetadataImage,
@@ -116,7 +114,7 @@ impl LocalPartition {
     }
 
     /// Gives up a lead that another broker has by now, or nobody, without waiting for the log.
-    pub(super) fn resign(&self, registration: &PartitionRegistration) -> Option<ElectedReplica> {
+    pub(crate) fn resign(&self, registration: &PartitionRegistration) -> Option<ElectedReplica> {
         let leader_epoch = LeaderEpoch(registration.leader_epoch);
         let is_dismissed = registration.leader != self.shared.parts.settings.local.0
             && leader_epoch > self.leader_epoch();
@@ -128,7 +126,7 @@ impl LocalPartition {
     }
 
     /// Gives up a replica that is to go; returns it if it led.
-    pub(super) fn give_up(&self) -> Option<ElectedReplica> {
+    pub(crate) fn give_up(&self) -> Option<ElectedReplica> {
         let led = self.is_leader().then(|| self.as_elected());
         self.take_offline(OfflineReason::Deleted);
         led
@@ -185,11 +183,11 @@ impl LocalPartition {
         self.lock().leads_in(epoch)
     }
 
-    pub(super) fn on_moved_under(&self, image: &MetadataImage) {
+    pub(crate) fn on_moved_under(&self, image: &MetadataImage) {
         self.with_core_under(image, State::on_moved);
     }
 
-    pub(super) fn as_elected(&self) -> ElectedReplica {
+    pub(crate) fn as_elected(&self) -> ElectedReplica {
         ElectedReplica {
             id: self.id(),
             topic_partition: self.topic_partition().clone(),

@@ -1,17 +1,11 @@
 //! Reports the places of a log that may be damaged, so that `upkeep::scrubbing` verifies them.
 
 use protocol::ids::Offset;
-use protocol::sync::lock;
 use protocol::time::Now;
-use replica::UnfinishedReads;
-use std::collections::VecDeque;
-use std::ops::Range;
 use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
 use storage::checkpoint::ScrubPosition;
-use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
+use storage::directories::TopicIdPartition;
 use storage::log::{LogPlace, LogSlice};
-use tokio::sync::Notify;
 
 use super::LocalPartition;
 

@@ -60,7 +60,7 @@ impl LocalPartition {
     }
 
     /// Has the upkeep check soon whether the log is due for a flush.
-    pub(super) fn schedule_flush_check(&self) {
+    pub(crate) fn schedule_flush_check(&self) {
         self.shared.parts.logs.schedule_flush_check(&self.partition_log);
         self.shared.request_flush_checks();
     }

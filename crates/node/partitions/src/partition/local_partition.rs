@@ -98,7 +98,7 @@ pub(super) enum Waiter {
 
 impl LocalPartition {
     /// A partition without a role yet.
-    pub(super) fn new(
+    pub(crate) fn new(
         id: TopicIdPartition,
         shared: Arc<PartitionsShared>,
         partition_log: Arc<PartitionLog>,
@@ -209,13 +209,13 @@ impl LocalPartition {
     }
 
     /// Takes `min.insync.replicas`; it is looked at when the core is called next.
-    pub(super) fn set_min_insync_replicas(&self, count: i32) {
+    pub(crate) fn set_min_insync_replicas(&self, count: i32) {
         let count = usize::try_from(count).unwrap_or(1);
         self.min_insync_replicas.store(count, Ordering::Relaxed);
     }
 
     /// Tells the core that something moved that it looks at.
-    pub(super) fn on_moved(&self) {
+    pub(crate) fn on_moved(&self) {
         self.with_core(State::on_moved);
     }
 
@@ -225,7 +225,7 @@ impl LocalPartition {
     }
 
     /// Does what is due by now.
-    pub(super) fn on_deadline(&self) {
+    pub(crate) fn on_deadline(&self) {
         self.lock().scheduled_ms = None;
         // The holder of the exclusive lock schedules the partition again afterwards.
         if let Ok(_lifecycle) = self.lifecycle.try_read() {
@@ -237,7 +237,7 @@ impl LocalPartition {
     }
 
     /// Gives up the role; all waiters are notified.
-    pub(super) fn take_offline(&self, reason: OfflineReason) {
+    pub(crate) fn take_offline(&self, reason: OfflineReason) {
         self.end_role(|core| core.take_offline(reason));
         self.lock().in_doubt.clear();
     }
@@ -268,7 +268,7 @@ impl LocalPartition {
         error.error_code()
     }
 
-    pub(super) fn is_directory_offline(&self) -> bool {
+    pub(crate) fn is_directory_offline(&self) -> bool {
         !self.partition_log.directory().is_online()
     }
 

@@ -1,30 +1,21 @@
 //! Describes the log of a partition without a leader. `table::log_reports` sends the description.
 
-use context::metadata_cache::Published;
-use controller::ControllerChannel;
 use metadata::image::NO_LEADER;
-use protocol::generated::AssignReplicasToDirsRequest;
 use protocol::generated::assign_replicas_to_dirs_request::LogReport;
-use std::collections::BTreeSet;
-use std::sync::Arc;
-use std::time::Duration;
-use tokio::select;
-use tokio::task::JoinSet;
-use tokio::time::sleep;
 
 use super::LocalPartition;
 use crate::replica_metadata::log_report;
 
 impl LocalPartition {
     /// Called after each assignment.
-    pub(super) fn report_if_leaderless(&self) {
+    pub(crate) fn report_if_leaderless(&self) {
         if self.log_report().is_some() {
             self.shared.leaderless.add(self.id());
         }
     }
 
     /// None if the partition has a leader or no other replica, or if its assignment is pending.
-    fn log_report(&self) -> Option<LogReport> {
+    pub(crate) fn log_report(&self) -> Option<LogReport> {
         let registration = self.shared.latest.registration(self.id())?;
         let is_due = registration.leader == NO_LEADER
             && registration.replicas.len() > 1

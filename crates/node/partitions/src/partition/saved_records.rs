@@ -66,7 +66,7 @@ impl LocalPartition {
     }
 
     /// Called once, when the partition is created.
-    pub(super) fn watch_saved_records(self: &Arc<Self>) {
+    pub(crate) fn watch_saved_records(self: &Arc<Self>) {
         self.saved_records.partition.get_or_init(|| Arc::downgrade(self));
         if self.log().has_saved_records() {
             self.saved_records.restart();

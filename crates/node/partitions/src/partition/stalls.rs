@@ -1,19 +1,7 @@
 //! The effect of a hanging disk on one partition.
 
-use context::findings::Finding;
-use context::signal::Signal;
-use net::sharded::Sharded;
 use protocol::ids::LeaderEpoch;
-use protocol::sync::lock;
-use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
-use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
-use storage::directories::{Apart, LogDirectory, PartitionLog};
-use storage::directory_health;
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use std::sync::atomic::Ordering;
 
 use super::LocalPartition;
 use super::shared::disk_activity::DiskActivity;
@@ -47,7 +35,7 @@ impl LocalPartition {
             && copy().is_some_and(|copy| copy.directory().is_stalled())
     }
 
-    pub(super) fn disk_activity(&self) -> &DiskActivity {
+    pub(crate) fn disk_activity(&self) -> &DiskActivity {
         self.shared.disk_activity(&self.partition_log)
     }
 }

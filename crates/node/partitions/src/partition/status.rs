@@ -6,10 +6,10 @@ use metadata::image::MetadataImage;
 use storage::producer_state::ProducerState;
 
 use super::LocalPartition;
-use context::telemetry::gauges::{LeadershipStatus, LogStatus, ReplicaStatus, Replicas};
+use context::telemetry::gauges::{LeadershipStatus, LogStatus, ReplicaStatus};
 
 impl LocalPartition {
-    fn status(&self, image: &MetadataImage) -> ReplicaStatus<'_> {
+    pub(crate) fn status(&self, image: &MetadataImage) -> ReplicaStatus<'_> {
         if self.is_directory_offline() {
             return ReplicaStatus { leadership: None, log: None };
         }

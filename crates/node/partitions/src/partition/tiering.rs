@@ -14,7 +14,7 @@ use storage::log::{ReadRequest, TierState, TimestampOffset};
 use storage::transaction_index::AbortedTransaction;
 use tracing::info;
 
-use crate::{LocalPartition, Partitions, RecordsListener};
+use crate::{LocalPartition, RecordsListener};
 
 /// The remote records of the partitions.
 pub trait RemoteTier: Send + Sync {
@@ -118,11 +118,11 @@ where
 }
 
 impl LocalPartition {
-    pub(super) fn tier(&self) -> Result<Arc<dyn RemoteTier>, ErrorCode> {
+    pub(crate) fn tier(&self) -> Result<Arc<dyn RemoteTier>, ErrorCode> {
         self.shared.tier.get().and_then(Weak::upgrade).ok_or(ErrorCode::KAFKA_STORAGE_ERROR)
     }
 
-    pub(super) fn is_tiered(&self) -> bool {
+    pub(crate) fn is_tiered(&self) -> bool {
         self.log().config().tier.is_some()
     }
 

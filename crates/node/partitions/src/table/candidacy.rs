@@ -1,25 +1,17 @@
 //! Passes events that concern many replicas to the candidacy of each: a full disk, and the
 //! controller's response to directory reports.
 
-use metadata::image::{DIRECTORY_LOST, MetadataImage, PartitionRegistration};
-use protocol::Uuid;
-use protocol::ids::Offset;
-use protocol::topic::TopicPartition;
-use replica::{
-    Candidacy, CandidacyContext, CandidacyEffect, CreationObstacle, OfflineReason,
-    RegisteredDirectory, ReplicaRegistration,
-};
+use metadata::image::DIRECTORY_LOST;
+use replica::CreationObstacle;
 use std::collections::BTreeMap;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Weak};
 use storage::directories::{LogDirectory, TopicIdPartition};
-use tracing::warn;
 
 use crate::Partitions;
 use crate::partition::shared::assignments::Assignment;
 
 /// Reviews the partitions of a directory whenever its disk becomes full or has space again.
-pub(super) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<Partitions>) {
+pub(crate) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<Partitions>) {
     let mut fullness = directory.fullness();
     while fullness.changed().await.is_ok() {
         let Some(partitions) = partitions.upgrade() else {
@@ -36,7 +28,7 @@ pub(super) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<P
 impl Partitions {
     /// Handles the controller's response to directory reports. `has_directories` is false if the
     /// cluster is too old for them.
-    pub(super) fn on_reports_acknowledged(
+    pub(crate) fn on_reports_acknowledged(
         &self,
         reports: &BTreeMap<TopicIdPartition, Assignment>,
         has_directories: bool,
@@ -49,7 +41,7 @@ impl Partitions {
     }
 
     /// Lets another replica lead a partition whose log cannot be created.
-    pub(super) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: CreationObstacle) {
+    pub(crate) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: CreationObstacle) {
         let latest = &self.shared.latest;
         let (None, Some(partition)) = (self.online(id), latest.registration(id)) else {
             return;

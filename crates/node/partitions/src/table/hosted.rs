@@ -9,7 +9,7 @@ use storage::directories::TopicIdPartition;
 use crate::LocalPartition;
 
 #[derive(Debug, Default)]
-pub(super) struct Table {
+pub(crate) struct Table {
     replicas: BTreeMap<TopicIdPartition, Hosted>,
     /// The failed replicas that can be created when there is space again.
     waiting_for_space: BTreeSet<TopicIdPartition>,
@@ -17,7 +17,7 @@ pub(super) struct Table {
 
 /// A replica that is assigned to this node.
 #[derive(Debug, Clone)]
-pub(super) enum Hosted {
+pub(crate) enum Hosted {
     /// It is here, with or without a role.
     Online(Arc<LocalPartition>),
     /// It has no log: no log directory works, the disk is full, or the log of its name does not
@@ -27,7 +27,7 @@ pub(super) enum Hosted {
 
 /// A replica without a log.
 #[derive(Debug, Clone, Copy)]
-pub(super) struct Failure {
+pub(crate) struct Failure {
     /// The code that requests for it are answered with.
     pub(crate) error: ErrorCode,
     /// Whether it can be created when there is space again.

@@ -10,15 +10,12 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use metadata::image::NO_LEADER;
 use protocol::generated::AssignReplicasToDirsRequest;
-use protocol::generated::assign_replicas_to_dirs_request::LogReport;
 use tokio::select;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
-use crate::replica_metadata::log_report;
-use crate::{LocalPartition, Partitions};
+use crate::Partitions;
 use context::metadata_cache::Published;
 use controller::ControllerChannel;
 

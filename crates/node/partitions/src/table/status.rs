@@ -1,9 +1,6 @@
 //! Lists the state of all replicas of this node, for its metrics.
 
-use context::telemetry::gauges::{LeadershipStatus, LogStatus, ReplicaStatus, Replicas};
-use metadata::image::MetadataImage;
-use std::sync::atomic::Ordering;
-use storage::producer_state::ProducerState;
+use context::telemetry::gauges::{ReplicaStatus, Replicas};
 
 use super::hosted::Hosted;
 use crate::Partitions;

@@ -40,7 +40,7 @@ pub(crate) struct Stray {
 impl Partitions {
     /// Sets the logs aside that the first image does not assign to this node; once, before
     /// anything is applied.
-    pub(super) async fn set_strays_aside(&self, image: &MetadataImage) -> Vec<Stray> {
+    pub(crate) async fn set_strays_aside(&self, image: &MetadataImage) -> Vec<Stray> {
         let parts = &self.shared.parts;
         let mut strays = Vec::new();
         let now_ms = self.shared.wall_ms();
@@ -67,7 +67,7 @@ impl Partitions {
     ///
     /// Before metadata version 3.7, the metadata know no directories. Then none is named, and the
     /// partitions are those of which this node is a replica in sync, so it has had them.
-    pub(super) fn missing_directories(
+    pub(crate) fn missing_directories(
         &self,
         image: &MetadataImage,
     ) -> BTreeMap<Option<Uuid>, usize> {

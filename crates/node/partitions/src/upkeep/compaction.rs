@@ -65,7 +65,7 @@ struct Worker {
 }
 
 impl Compaction {
-    pub(super) fn new(logs: &Arc<LogDirectories>, secret: [u8; 16]) -> Self {
+    pub(crate) fn new(logs: &Arc<LogDirectories>, secret: [u8; 16]) -> Self {
         Self {
             cleaner: LogCleaner::new(Arc::clone(logs), secret),
             throttle: Mutex::default(),

@@ -1,16 +1,12 @@
 //! The task that sleeps until the earliest deadline of all partitions.
 
-use protocol::sync::lock;
-use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, Weak};
-use storage::directories::TopicIdPartition;
-use tokio::sync::Notify;
+use std::sync::{Arc, Weak};
 
 use crate::Partitions;
 use crate::partition::shared::PartitionsShared;
 
 /// Has the partitions do what is due, for as long as there are partitions.
-pub(super) async fn drive(shared: Arc<PartitionsShared>, partitions: Weak<Partitions>) {
+pub(crate) async fn drive(shared: Arc<PartitionsShared>, partitions: Weak<Partitions>) {
     let environment = &shared.parts.environment;
     loop {
         let now_ms = environment.clock.now().monotonic_ms;

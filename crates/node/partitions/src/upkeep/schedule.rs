@@ -11,7 +11,6 @@
 //! the upkeep ends.
 
 use super::UpkeepReport;
-use std::error::Error;
 use std::sync::Arc;
 use std::time::Duration;
 

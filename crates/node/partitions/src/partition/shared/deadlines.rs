@@ -4,7 +4,7 @@
 //! has come it is asked again, so that a deadline that has moved back costs nothing until then.
 
 use std::collections::BTreeSet;
-use std::sync::{Arc, Mutex, Weak};
+use std::sync::Mutex;
 
 use protocol::sync::lock;
 use storage::directories::TopicIdPartition;
@@ -16,7 +16,7 @@ pub(crate) struct Deadlines {
     /// On the monotonic clock.
     scheduled: Mutex<BTreeSet<(u64, TopicIdPartition)>>,
     /// Notified when the first deadline has become an earlier one.
-    sooner: Notify,
+    pub(crate) sooner: Notify,
 }
 
 impl Deadlines {
@@ -35,7 +35,7 @@ impl Deadlines {
     }
 
     /// Takes out who is scheduled no later than `now_ms`, and says when the next one is.
-    fn take_due(&self, now_ms: u64) -> (Vec<TopicIdPartition>, Option<u64>) {
+    pub(crate) fn take_due(&self, now_ms: u64) -> (Vec<TopicIdPartition>, Option<u64>) {
         let mut scheduled = lock(&self.scheduled);
         let mut due = Vec::new();
         while let Some(&(deadline_ms, id)) = scheduled.first() {

@@ -5,15 +5,10 @@ use context::findings::Finding;
 use context::signal::Signal;
 use net::sharded::Sharded;
 use protocol::sync::lock;
-use replica::{CreationObstacle, DiskCheck, DiskStall, StallDetector};
+use replica::DiskStall;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::sync::{Arc, Mutex, Weak};
-use std::time::Duration;
-use storage::directories::{Apart, LogDirectory, PartitionLog};
-use storage::directory_health;
-use tokio::sync::watch;
-use tokio::time::{sleep, timeout};
-use tracing::{info, warn};
+use std::sync::{Arc, Mutex};
+use storage::directories::{LogDirectory, PartitionLog};
 
 use super::PartitionsShared;
 
@@ -58,14 +53,14 @@ impl DiskActivity {
         *lock(&self.stall)
     }
 
-    fn set_stall(&self, stall: DiskStall) {
+    pub(crate) fn set_stall(&self, stall: DiskStall) {
         *lock(&self.stall) = stall;
         self.directory.set_stalled(stall != DiskStall::None);
         self.directory.health().set_hung(stall == DiskStall::Long);
     }
 
     /// Waits until an operation is in progress, or one has begun since the last call.
-    async fn wait_for_operation(&self) {
+    pub(crate) async fn wait_for_operation(&self) {
         if !self.has_operations(0) && !self.has_operations(1) {
             self.begun.wait().await;
         }
@@ -77,7 +72,7 @@ impl DiskActivity {
 
     /// Returns whether an operation of the previous generation is in progress; otherwise starts the
     /// next generation.
-    fn check_blocked(&self) -> bool {
+    pub(crate) fn check_blocked(&self) -> bool {
         let previous = 1 - self.generation.load(Ordering::Relaxed);
         let is_blocked = self.has_operations(previous);
         if !is_blocked {
@@ -86,7 +81,7 @@ impl DiskActivity {
         is_blocked
     }
 
-    fn finding(&self, shared: &PartitionsShared) -> Finding {
+    pub(crate) fn finding(&self, shared: &PartitionsShared) -> Finding {
         let (broker, path) = (shared.parts.settings.local, self.directory.path().display());
         Finding {
             check: "log-dir-stalled",
@@ -125,7 +120,7 @@ impl PartitionsShared {
         found.expect("each log directory has an activity")
     }
 
-    fn rejects_requests(&self, activity: &DiskActivity) -> bool {
+    pub(crate) fn rejects_requests(&self, activity: &DiskActivity) -> bool {
         activity.is_stalled() && activity.stall().rejects_requests(self.disk_activities.len())
     }
 }

@@ -5,16 +5,13 @@
 
 use std::collections::VecDeque;
 use std::ops::Range;
-use std::sync::atomic::Ordering;
 use std::sync::{Arc, Mutex, MutexGuard};
 
-use protocol::ids::Offset;
 use protocol::sync::lock;
-use protocol::time::Now;
 use replica::UnfinishedReads;
 use storage::checkpoint::ScrubPosition;
 use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
-use storage::log::{LogPlace, LogSlice};
+use storage::log::LogPlace;
 use tokio::sync::Notify;
 
 const QUEUED_COUNT_MAX: usize = 256;

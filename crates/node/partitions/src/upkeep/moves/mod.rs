@@ -15,23 +15,19 @@ mod alter;
 
 use std::collections::BTreeMap;
 use std::fmt;
-use std::path::PathBuf;
-use std::sync::atomic::Ordering;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::image::ConfigResource;
 use protocol::generated::AssignReplicasToDirsResponse;
-use protocol::sync::lock;
-use protocol::topic::TopicPartition;
-use protocol::{ApiKey, Backoff, ErrorCode, Uuid};
+use protocol::{ApiKey, Backoff, ErrorCode};
 use storage::directories::{MoveError, PartitionLog, TopicIdPartition};
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tracing::warn;
 
 use crate::partition::shared::assignments::{self, Assignment};
-use crate::partition::shared::move_plan::{AfterTurn, MovePlan, Next, Ticket};
+use crate::partition::shared::move_plan::{AfterTurn, Next, Ticket};
 use crate::{LocalPartition, Partitions};
 use context::background_tasks::BackgroundTasks;
 use controller::ControllerChannel;

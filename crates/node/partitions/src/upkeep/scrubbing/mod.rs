@@ -20,7 +20,6 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use config::ScrubSettings;
-use protocol::ids::Offset;
 use protocol::sync::lock;
 use storage::checkpoint::{self, ScrubCheckpoint, ScrubPosition};
 use storage::cleaner::Pace;
