@@ -3,6 +3,7 @@
 use raft::{KraftVersion, LogView};
 
 use crate::cluster::Cluster;
+use crate::seeds::for_each_seed;
 
 /// Enough for several elections.
 const ELECTIONS_MS: u64 = 10_000;
@@ -132,29 +133,33 @@ fn a_voter_that_is_named_as_the_leader_of_a_forgotten_epoch_abstains() {
 
 #[test]
 fn a_majority_starts_a_new_quorum_and_the_late_voters_join_it() {
-    for (seed, size) in (0..12).zip([2, 3, 5].into_iter().cycle()) {
+    for_each_seed(12, |seed| {
+        let size = [2, 3, 5][(seed % 3) as usize];
         let ids = Vec::from_iter(1..=size);
         let mut cluster = Cluster::new(seed, KraftVersion::Zero, &ids);
-        for (index, id) in ids.iter().cycle().skip(seed as usize / 3).take(ids.len()).enumerate() {
+        let first = (seed / 3 % size as u64) as usize;
+        for (index, id) in ids.iter().cycle().skip(first).take(ids.len()).enumerate() {
             cluster.start(*id);
             cluster.run(ELECTIONS_MS);
-            assert_eq!(cluster.leader().is_some(), index >= ids.len() / 2, "seed {seed}");
-            assert!(!abstains(&cluster, *id), "seed {seed}");
+            assert_eq!(cluster.leader().is_some(), index >= ids.len() / 2);
+            assert!(!abstains(&cluster, *id));
         }
-    }
+    });
 }
 
 #[test]
 fn an_emptied_voter_of_two_elects_the_other() {
-    let mut cluster = Cluster::new(0, KraftVersion::Zero, &[1, 2]);
-    (1..=2).for_each(|id| cluster.start(id));
-    for _ in 0..3 {
-        cluster.run(ELECTIONS_MS);
-        let leader = cluster.leader().unwrap();
-        commit(&mut cluster, leader);
-        restart_empty(&mut cluster, leader);
-    }
-    assert_eq!(cluster.invariants.violation, None);
+    for_each_seed(1, |seed| {
+        let mut cluster = Cluster::new(seed, KraftVersion::Zero, &[1, 2]);
+        (1..=2).for_each(|id| cluster.start(id));
+        for _ in 0..3 {
+            cluster.run(ELECTIONS_MS);
+            let leader = cluster.leader().unwrap();
+            commit(&mut cluster, leader);
+            restart_empty(&mut cluster, leader);
+        }
+        assert_eq!(cluster.invariants.violation, None);
+    });
 }
 
 /// Runs a test after which the quorum must recover.
@@ -174,10 +179,8 @@ fn for_each_quorum(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
 fn for_each_format(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
     // Five voters have more orders of responses, such as a pre-vote that is granted late.
     let seed_count = if size == 5 { 72 } else { 12 };
-    for (seed, version) in
-        (0..seed_count).zip([KraftVersion::Zero, KraftVersion::One].into_iter().cycle())
-    {
-        println!("seed {seed}");
+    for_each_seed(seed_count, |seed| {
+        let version = [KraftVersion::Zero, KraftVersion::One][(seed % 2) as usize];
         let mut ids = Vec::from_iter(1..=size);
         let mut cluster = Cluster::new(seed, version, &ids);
         ids.iter().for_each(|id| cluster.start(*id));
@@ -189,7 +192,7 @@ fn for_each_format(size: i32, test: impl Fn(&mut Cluster, &[i32])) {
             (node.has_partitions, node.bootstrap) = (version == KraftVersion::Zero, None);
         }
         test(&mut cluster, &ids);
-    }
+    });
 }
 
 /// Commits a record in `majority`. All but one of its voters then lose their logs, and reach the

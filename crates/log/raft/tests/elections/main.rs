@@ -8,6 +8,8 @@ mod invariants;
 #[cfg(test)]
 mod lost_logs;
 #[cfg(test)]
+mod seeds;
+#[cfg(test)]
 mod simulation;
 #[cfg(test)]
 mod toy_log;

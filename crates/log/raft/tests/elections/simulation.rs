@@ -3,18 +3,16 @@
 //! between any two effects and lose what they have not flushed, disks end no flush, and static
 //! voters lose their disks. Then everything works again, and the quorum has to get on.
 //!
-//! A run that fails names its seed and prints the end of its story. The environment variable
-//! `RAFT_SEEDS`, at the time of compiling, is the number of seeds.
+//! A run that fails names its seed and prints the end of its story.
 
 use protocol::ids::Offset;
 use raft::{KraftVersion, LogView, VoterChange};
 
 use crate::cluster::{Cluster, Node, Random};
+use crate::seeds::for_each_seed;
 
-const SEEDS: &str = match option_env!("RAFT_SEEDS") {
-    Some(count) => count,
-    None => "150",
-};
+/// The number of seeds in a default run.
+const SEED_COUNT: u64 = 150;
 /// The time of the faults.
 const FAULTS_MS: u64 = 20_000;
 /// The time in which everything has to work again.
@@ -32,22 +30,21 @@ struct Counters {
 
 #[test]
 fn no_fault_breaks_a_quorum_for_good() {
-    let count = SEEDS.parse().unwrap();
-    let mut total = Counters::default();
-    for seed in 0..count {
-        match run(seed, false) {
-            Ok(counters) => {
-                total.records += counters.records;
-                total.crashes += counters.crashes;
-                total.voter_changes += counters.voter_changes;
-                total.emptied_disks += counters.emptied_disks;
-                total.epochs += counters.epochs;
-            }
-            Err(_) => {
-                let story = run(seed, true).expect_err("the same seed gives the same run");
-                panic!("seed {seed}:\n{story}");
-            }
-        }
+    let (mut count, mut total) = (0, Counters::default());
+    for_each_seed(SEED_COUNT, |seed| {
+        let Ok(counters) = run(seed, false) else {
+            panic!("{}", run(seed, true).expect_err("the same seed gives the same run"));
+        };
+        count += 1;
+        total.records += counters.records;
+        total.crashes += counters.crashes;
+        total.voter_changes += counters.voter_changes;
+        total.emptied_disks += counters.emptied_disks;
+        total.epochs += counters.epochs;
+    });
+    // The limits below are averages, which the replay of a few seeds need not reach.
+    if count < SEED_COUNT {
+        return;
     }
     let Counters { records, crashes, voter_changes, emptied_disks, epochs } = total;
     assert!(records > 10 * count && epochs > 3 * count, "{total:?}");
@@ -58,7 +55,7 @@ fn no_fault_breaks_a_quorum_for_good() {
 /// Each flush begins with other records on each voter.
 #[test]
 fn a_quorum_on_equally_slow_disks_keeps_its_leader() {
-    for seed in 0..20 {
+    for_each_seed(20, |seed| {
         let voters = [1, 2, 3];
         let mut cluster = Cluster::new(seed, KraftVersion::One, &voters);
         voters.iter().for_each(|id| cluster.start(*id));
@@ -66,10 +63,10 @@ fn a_quorum_on_equally_slow_disks_keeps_its_leader() {
         let leader = cluster.leader().expect("there is one");
         (cluster.flush_min_ms, cluster.flush_max_ms) = (4_000, 4_200);
         for _ in 0..300 {
-            cluster.append(leader, "r").unwrap_or_else(|| panic!("seed {seed}: it leads no more"));
+            cluster.append(leader, "r").expect("the leader keeps its leadership");
             cluster.run(2_100);
         }
-    }
+    });
 }
 
 /// Runs a seed; returns the end of its story if it fails.
