@@ -138,7 +138,12 @@ impl Raft {
             leadership.note_voter(replica.id, context.now.monotonic_ms);
         }
         if fetchable.content == FetchContent::Records {
-            let leader_end = fetchable.upper_bound;
+            // An observer gets no records until the start of the epoch is committed. Measured
+            // against that bound of 0, an empty observer would count as caught up and get a vote.
+            let leader_end = match fetchable.high_watermark {
+                Some(_) => fetchable.upper_bound,
+                None => context.log.end().offset,
+            };
             leadership.replicas.note_fetch(replica, voters, end_offset, leader_end, context.now);
         }
     }

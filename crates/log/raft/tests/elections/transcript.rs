@@ -15,6 +15,7 @@ transcripts! {
     a_controller_gets_a_vote_when_it_keeps_up
     a_controller_joins_by_itself
     a_controller_that_has_fallen_behind_gets_no_vote
+    a_controller_with_an_empty_log_gets_no_vote_from_a_new_leader
     a_follower_drops_what_the_next_leader_lacks
     a_follower_that_is_far_behind_gets_a_snapshot
     a_leader_that_is_removed_leaves_when_that_is_committed
