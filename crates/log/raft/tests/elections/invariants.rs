@@ -4,7 +4,7 @@
 //! - A record that is committed anywhere stays, and every replica that commits its offset has the
 //!   same one there. Each later leader has it.
 //! - What a leader commits is durable at a majority of its voters, and ends with a record of its
-//!   own epoch.
+//!   own epoch. [`counts_for_commit`] states the exception for a lost disk.
 //! - The voters in force are those of the log.
 //! - The high watermark of a replica, and its epoch, never go back.
 
@@ -96,10 +96,8 @@ impl Invariants {
                 self.violate(format!("{id} commits {to} by a record of epoch {last:?}"));
             }
             let voters = life.raft.voters();
-            let has_it = |key: ReplicaKey| {
-                let durable = nodes.get(&key.id).map(|node| node.log.durable_end_offset());
-                durable >= Some(to)
-            };
+            let has_it =
+                |key: ReplicaKey| nodes.get(&key.id).is_some_and(|it| counts_for_commit(it, to));
             let count = voters.iter().filter(|voter| has_it(voter.key)).count();
             if count < voters.majority() {
                 self.violate(format!("{id} commits {to}, which {count} voters have"));
@@ -131,4 +129,14 @@ impl Invariants {
             self.violate(format!("the log of {id} is not what was committed from {from} to {to}"));
         }
     }
+}
+
+/// Whether a leader may count this voter when it commits the records below `end`.
+///
+/// A voter can lose its disk after it has acknowledged records and before the leader commits them.
+/// No leader can know of that loss, which has the same effect as a loss just after the commit. The
+/// lost copy therefore counts, but only until the voter may vote again: from then on, the voter
+/// could help to elect a leader that lacks the records.
+fn counts_for_commit(voter: &Node, end: Offset) -> bool {
+    voter.log.durable_end_offset() >= end || voter.lost_end_offset >= end
 }

@@ -1,6 +1,8 @@
 //! Voters that lose their log and election state, and keep their identity.
 
-use raft::{KraftVersion, LogView};
+use std::collections::BTreeSet;
+
+use raft::{KraftVersion, LogView, Timeouts};
 
 use crate::cluster::Cluster;
 use crate::seeds::for_each_seed;
@@ -89,11 +91,19 @@ fn two_emptied_voters_start_no_log_beside_an_intact_one() {
         let election = &mut cluster.nodes.get_mut(&ids[0]).unwrap().election;
         (election.epoch.0, election.leader_id) = (election.epoch.0 + 1, None);
         cluster.network.cut.extend(ids[1..].iter().map(|id| (ids[0], *id)));
+        cluster.delivered = Some(BTreeSet::new());
+        let started_ms = cluster.now_ms;
         cluster.start(ids[0]);
         ids[1..].iter().for_each(|id| restart_empty(cluster, *id));
         cluster.run(990);
         cluster.network.cut.clear();
-        cluster.run(ELECTIONS_MS);
+        let end_ms = cluster.now_ms + ELECTIONS_MS;
+        cluster.run_until(end_ms, |it| ids[1..].iter().any(|id| has_voted(it, *id)));
+        if ids[1..].iter().any(|id| has_waited_in_vain(cluster, *id, ids[0], started_ms)) {
+            return;
+        }
+        cluster.delivered = None;
+        cluster.run(end_ms - cluster.now_ms);
         assert_eq!(cluster.leader(), None);
         // Both remember the intact voter.
         ids.iter().for_each(|id| cluster.crash(*id));
@@ -144,6 +154,35 @@ fn a_majority_starts_a_new_quorum_and_the_late_voters_join_it() {
             assert_eq!(cluster.leader().is_some(), index >= ids.len() / 2);
             assert!(!abstains(&cluster, *id));
         }
+    });
+}
+
+#[test]
+fn a_record_survives_the_loss_of_an_acknowledged_copy_before_its_commit() {
+    for_each_seed(1, |seed| {
+        let mut ids = [1, 2, 3];
+        let mut cluster = Cluster::new(seed, KraftVersion::Zero, &ids);
+        ids.iter().for_each(|id| cluster.start(*id));
+        cluster.run(ELECTIONS_MS);
+        ids.sort_by_key(|id| Some(*id) != cluster.leader());
+        let [leader, emptied, behind] = ids;
+        cluster.crash(behind);
+        // The leader commits only after its own flush, which ends after the follower's disk is lost.
+        cluster.hung.insert(leader);
+        let end = cluster.append(leader, "committed").unwrap();
+        cluster.run(20);
+        restart_empty(&mut cluster, emptied);
+        assert!(cluster.invariants.committed_end() < end);
+        cluster.go_on();
+        cluster.run(20);
+        assert_eq!(cluster.invariants.committed_end(), end);
+        cluster.crash(leader);
+        cluster.start(behind);
+        cluster.run(ELECTIONS_MS);
+        assert_eq!(cluster.leader(), None);
+        cluster.start(leader);
+        cluster.run(ELECTIONS_MS);
+        assert_eq!((cluster.leader(), &cluster.invariants.violation), (Some(leader), &None));
     });
 }
 
@@ -216,6 +255,24 @@ fn depose(cluster: &mut Cluster, minority: &[i32], majority: &[i32]) {
     majority[1..].iter().for_each(|id| restart_empty(cluster, *id));
     cluster.append(minority[0], "stale");
     cluster.run(ELECTIONS_MS);
+}
+
+/// Whether an emptied voter has just stood for election after at least an election timeout in which
+/// no message of the intact voter reached it.
+///
+/// The quorum promises nothing in this case. A majority has lost its disks, and the candidate
+/// cannot tell the silent voter from a voter of a new quorum that has not started yet. The case
+/// occurs after a shorter network partition too, because a lost request is retried only when it
+/// times out. "A controller without its log" in `docs/operate/replacement.md` states this limit.
+fn has_waited_in_vain(cluster: &Cluster, emptied: i32, intact: i32, started_ms: u64) -> bool {
+    has_voted(cluster, emptied)
+        && !cluster.nodes[&emptied].has_partitions
+        && cluster.now_ms >= started_ms + Timeouts::DEFAULT.election_ms
+        && cluster.delivered.as_ref().is_some_and(|it| !it.contains(&(intact, emptied)))
+}
+
+fn has_voted(cluster: &Cluster, id: i32) -> bool {
+    cluster.nodes[&id].election.voted.is_some()
 }
 
 fn commit(cluster: &mut Cluster, leader: i32) {

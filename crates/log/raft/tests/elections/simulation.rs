@@ -2,6 +2,7 @@
 //! messages are lost, late, doubled and out of order, ways are cut in one direction, nodes crash
 //! between any two effects and lose what they have not flushed, disks end no flush, and static
 //! voters lose their disks. Then everything works again, and the quorum has to get on.
+//! [`Scene::has_voter_change_left_no_majority`] states the one exception.
 //!
 //! A run that fails names its seed and prints the end of its story.
 
@@ -231,8 +232,29 @@ impl Scene {
         self.counters.epochs = epochs.max().map_or(0, |epoch| u64::try_from(epoch).unwrap());
         match last.is_some_and(|last| self.have_all(last)) {
             true => Ok(()),
+            false if self.has_voter_change_left_no_majority() => Ok(()),
             false => Err(format!("no progress after {HEALING_MS} ms without faults")),
         }
+    }
+
+    /// Whether the most complete log ends with an uncommitted voter change, and so many of the new
+    /// voters abstain that the rest are no majority.
+    ///
+    /// A controller that starts after the first election abstains until it has the log durably.
+    /// During the last fetches of that recovery it looks like any other replica, because no request
+    /// has a field for abstention. The leader can therefore accept a change that depends on this
+    /// controller. If the recovery is then interrupted, the quorum stops and loses no record. "A
+    /// controller without its log" in `docs/operate/replacement.md` states this limit.
+    fn has_voter_change_left_no_majority(&self) -> bool {
+        let nodes = &self.cluster.nodes;
+        let history = nodes.values().max_by_key(|node| node.log.end()).unwrap().voter_history();
+        let Some((changed_at, voters)) = history.voters() else {
+            return false;
+        };
+        let voting = voters.iter().filter(|voter| !nodes[&voter.key.id].election.is_recovering);
+        changed_at >= self.cluster.invariants.committed_end()
+            && history.voters_before(changed_at).is_some_and(|before| before != voters)
+            && voting.count() < voters.majority()
     }
 
     /// Whether every node knows that everything below `end` is committed.

@@ -1,6 +1,7 @@
 //! The effects of the state machine, carried out in order.
 
 use protocol::ErrorCode;
+use protocol::ids::Offset;
 use raft::{BatchContent, Context, Effect, LogBatch, Raft, Role, VoterAnswer, VoterRequest};
 
 use super::Cluster;
@@ -45,6 +46,9 @@ impl Cluster {
         match effect {
             Effect::Persist(election) => {
                 node.election = election;
+                if !election.is_recovering && !election.is_new {
+                    node.lost_end_offset = Offset::ZERO;
+                }
                 self.invariants.check_vote(node.key, election);
                 let name = |id: Option<i32>| id.map_or("-".to_owned(), |id| id.to_string());
                 let (leader, voted) = (election.leader_id, election.voted.map(|key| key.id));

@@ -44,6 +44,8 @@ pub(crate) struct Cluster {
     pub(crate) hung: BTreeSet<i32>,
     /// So many effects are carried out before a node crashes between two of them.
     pub(crate) effects_until_crash: Option<u64>,
+    /// The sender and the receiver of each message that has arrived, if the test records them.
+    pub(crate) delivered: Option<BTreeSet<(i32, i32)>>,
     /// The last request on each way: a repetition is not told of.
     told: BTreeMap<(i32, i32), Request>,
     events: BTreeMap<(u64, u64), Event>,
@@ -91,6 +93,7 @@ impl Cluster {
             flush_max_ms: 0,
             hung: BTreeSet::new(),
             effects_until_crash: None,
+            delivered: None,
             told: BTreeMap::new(),
             events: BTreeMap::new(),
             count: 0,
@@ -237,6 +240,9 @@ impl Cluster {
     fn take(&mut self, event: Event) {
         match event {
             Event::Arrive { from, to, message } if self.nodes[&to].life.is_some() => {
+                if let Some(delivered) = &mut self.delivered {
+                    delivered.insert((from, to));
+                }
                 match message {
                     Message::Request { call, request } => self.serve(from, to, call, request),
                     Message::Answer { call, answer } => self.take_answer(to, call, answer),

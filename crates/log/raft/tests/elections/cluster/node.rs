@@ -23,6 +23,9 @@ pub(crate) struct Node {
     pub(crate) joins: bool,
     /// Whether an empty log is known to be a lost one.
     pub(crate) has_partitions: bool,
+    /// The durable end offset of the log that this node has lost. It is reset to zero when the node
+    /// may vote again.
+    pub(crate) lost_end_offset: Offset,
     pub(crate) life: Option<Life>,
     pub(crate) life_count: u64,
 }
@@ -99,6 +102,7 @@ impl Node {
             configured,
             joins: false,
             has_partitions: false,
+            lost_end_offset: Offset::ZERO,
             life: None,
             life_count: 0,
         }
@@ -106,6 +110,7 @@ impl Node {
 
     /// Formats the disk again, with the same directory id and the same initial voters.
     pub(crate) fn empty(&mut self) {
+        self.lost_end_offset = self.lost_end_offset.max(self.log.durable_end_offset());
         (self.log, self.election) = (ToyLog::new(), ElectionState::NONE);
         self.log.snapshots.extend(self.bootstrap.clone());
     }
