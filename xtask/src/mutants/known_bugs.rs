@@ -35,8 +35,8 @@ pub(super) struct Tests {
 const REPLICA: Tests = Tests { program: "replication", filter: "" };
 const METADATA: Tests = Tests { program: "metadata", filter: "controller::" };
 const RESTORE: Tests = Tests { program: "metadata", filter: "restore::" };
-const COORDINATOR: Tests = Tests { program: "groups", filter: "" };
-const TRANSACTIONS: Tests = Tests { program: "transactions", filter: "" };
+const COORDINATOR: Tests = Tests { program: "coordinators", filter: "groups::" };
+const TRANSACTIONS: Tests = Tests { program: "coordinators", filter: "transactions::" };
 const STORAGE: Tests = Tests { program: "directories", filter: "partitions::" };
 const PRODUCERS: Tests = Tests { program: "storage", filter: "producer_state::" };
 const CLEANER: Tests = Tests { program: "storage", filter: "compaction::" };
@@ -51,8 +51,8 @@ const PRODUCE: Tests = Tests { program: "broker", filter: "api::produce::" };
 const FETCH: Tests = Tests { program: "broker", filter: "api::fetch::" };
 const SASL: Tests = Tests { program: "security", filter: "sasl::" };
 const TOKENS: Tests = Tests { program: "node", filter: "delegation_tokens::" };
-const APPLICATIONS: Tests = Tests { program: "applications", filter: "match_the_model" };
-const SPLIT_BATCHES: Tests = Tests { program: "applications", filter: "split_batch" };
+const APPLICATIONS: Tests = Tests { program: "simulations", filter: "match_the_model" };
+const SPLIT_BATCHES: Tests = Tests { program: "simulations", filter: "split_batch" };
 const JOINS: Tests = Tests { program: "streams", filter: "stream_joins::" };
 const CRASHES: Tests = Tests { program: "streams", filter: "crashes::" };
 const ZNODES: Tests = Tests { program: "znodes", filter: "" };
@@ -71,8 +71,9 @@ const AWAY: Tests = Tests { program: "node", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
 const WINDOWS: Tests = Tests { program: "replica", filter: "share::" };
-const SHARE_STATE: Tests = Tests { program: "share_state", filter: "" };
-pub(super) const TRANSACTION_PATH: Tests = Tests { program: "transaction_path", filter: "" };
+const SHARE_STATE: Tests = Tests { program: "coordinators", filter: "share_state::" };
+pub(super) const TRANSACTION_PATH: Tests =
+    Tests { program: "simulations", filter: "transaction_path::" };
 
 pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("follower_truncates_to_its_high_watermark", "KIP-101", REPLICA),

@@ -11,19 +11,14 @@ use serde_json::Value;
 use super::known_bugs::Tests;
 use crate::workspace;
 
-/// The test programs that take no time to build. `cores` is the one that the program of the
-/// simulation is built for.
+/// The integration tests that build quickly. `simulations` also makes Cargo build `sim`.
 const TESTS: &[&str] = &[
-    "applications",
-    "cores",
+    "coordinators",
     "directories",
     "elections",
-    "groups",
     "replication",
-    "share_state",
+    "simulations",
     "streams",
-    "transaction_path",
-    "transactions",
     "znodes",
 ];
 const SIMULATION: &str = "sim";

@@ -3,6 +3,7 @@
 
 #![expect(clippy::disallowed_methods, reason = "golden bytes are in files")]
 
+mod batches;
 mod dispatch;
 mod fixture;
 

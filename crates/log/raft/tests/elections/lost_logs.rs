@@ -167,7 +167,7 @@ fn a_record_survives_the_loss_of_an_acknowledged_copy_before_its_commit() {
         ids.sort_by_key(|id| Some(*id) != cluster.leader());
         let [leader, emptied, behind] = ids;
         cluster.crash(behind);
-        // The leader commits only after its own flush, which ends after the follower's disk is lost.
+        // The leader commits only after its own flush. The follower's disk is lost before that.
         cluster.hung.insert(leader);
         let end = cluster.append(leader, "committed").unwrap();
         cluster.run(20);

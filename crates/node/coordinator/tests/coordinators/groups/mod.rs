@@ -1,0 +1,18 @@
+//! The group coordinator seen from outside: transcripts of requests and a simulation of clients.
+
+mod acks;
+mod consumer;
+mod deletion;
+mod harness;
+mod history;
+mod large;
+mod listing;
+mod loading;
+mod modern;
+mod offsets;
+mod rebalance;
+mod share;
+mod simulation;
+mod static_members;
+mod streams;
+mod transactions;
