@@ -16,10 +16,16 @@ def node_client():
     return ["node", folder / "client.js"]
 
 
+def go_client(scratch):
+    program = scratch.resolve() / "franz-go-client"
+    subprocess.run(["go", "build", "-C", HERE / "go", "-mod=readonly", "-o", program, "."], check=True)
+    return [program]
+
+
 def check(klamm, scratch, server):
     commands = {
         "confluent-kafka": [client_python(), HERE / "python_client.py"],
-        "franz-go": ["go", "run", "-C", HERE / "go", "-mod=readonly", "."],
+        "franz-go": go_client(scratch),
         "kafkajs": node_client(),
     }
     with Node(klamm, scratch, [server]) as node, Registry(node, "registry") as registry:
