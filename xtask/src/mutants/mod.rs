@@ -20,7 +20,7 @@ use hunt::Finding;
 use known_bugs::{KNOWN_BUGS, KnownBug};
 use programs::Programs;
 
-const USAGE: &str = "usage: cargo xtask mutants [--quick] [--only NAME]...";
+const USAGE: &str = "usage: cargo xtask mutants [--quick] [--only NAME]... [--part K/N]";
 
 /// Puts the known bugs into the code and prints a table of what finds them.
 ///
@@ -53,6 +53,7 @@ fn parse(arguments: &[String]) -> Result<(bool, Vec<&'static KnownBug>)> {
                 let bug = KNOWN_BUGS.iter().find(|bug| bug.name == name);
                 wanted.push(bug.with_context(|| format!("find mutant `{name}`: there is none"))?);
             }
+            "--part" => wanted.extend(part(arguments.next().context(USAGE)?).context(USAGE)?),
             _ => bail!(USAGE),
         }
     }
@@ -60,6 +61,14 @@ fn parse(arguments: &[String]) -> Result<(bool, Vec<&'static KnownBug>)> {
         wanted.extend(KNOWN_BUGS);
     }
     Ok((is_quick, wanted))
+}
+
+/// The bugs of part `K/N`, with K from 1 to N. A part is short enough for `.ci/run`.
+fn part(text: &str) -> Option<impl Iterator<Item = &'static KnownBug>> {
+    let (number, count) = text.split_once('/')?;
+    let (number, count): (usize, usize) = (number.parse().ok()?, count.parse().ok()?);
+    let is_valid = (1..=count.min(KNOWN_BUGS.len())).contains(&number);
+    is_valid.then(|| KNOWN_BUGS.iter().skip(number - 1).step_by(count))
 }
 
 /// Looks for several bugs at a time, one on each processor.
@@ -80,4 +89,22 @@ fn hunt_all(programs: &Programs, bugs: &[&'static KnownBug]) -> Result<Vec<Findi
     let mut findings = found.into_iter().collect::<Result<Vec<_>>>()?.concat();
     findings.sort_by_key(|finding| bugs.iter().position(|bug| bug.name == finding.bug.name));
     Ok(findings)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_parts_in_the_table_of_checks_have_every_bug_once() {
+        let table = crate::rotation::table::read(&crate::workspace::root().unwrap()).unwrap();
+        let parts = table.lines().filter_map(|row| row.strip_prefix("mutants --part "));
+        let parts = parts.map(|rest| part(rest.split(' ').next().unwrap()).unwrap());
+        let mut names: Vec<_> = parts.flatten().map(|bug| bug.name).collect();
+        let mut all: Vec<_> = KNOWN_BUGS.iter().map(|bug| bug.name).collect();
+        names.sort_unstable();
+        all.sort_unstable();
+        assert_eq!(names, all);
+        assert!(["0/2", "3/2", "1/0", "1"].iter().all(|text| part(text).is_none()));
+    }
 }

@@ -46,7 +46,7 @@ impl Check<'_> {
     }
 }
 
-pub(super) fn read(root: &Path) -> Result<String> {
+pub(crate) fn read(root: &Path) -> Result<String> {
     fs::read_to_string(root.join(PATH)).with_context(|| format!("read {PATH}"))
 }
 
