@@ -17,7 +17,7 @@ use protocol::records::{
 /// Enough for any seed, and little enough that a bomb does not slow the fuzzer down.
 const INFLATED_BYTES_MAX: usize = 1 << 20;
 
-/// Where a batch has its checksum, which covers all that follows it.
+/// The position of a batch's checksum, which covers all later bytes.
 const CRC: Range<usize> = 17..21;
 
 thread_local! {

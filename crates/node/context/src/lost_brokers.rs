@@ -3,7 +3,7 @@
 //!
 //! Not the job of this module: waiting for these; the metadata cache does that.
 //!
-//! Invariant: a broker is awaited for no longer than [`ELECTED_WITHIN`] after its connection has
+//! Invariant: a broker is awaited for no longer than `ELECTED_WITHIN` after its connection has
 //! ended, whatever becomes of it.
 
 use metadata::image::MetadataImage;

@@ -58,7 +58,7 @@ pub async fn load_logs(environment: &Environment, paths: &[&str]) -> Arc<LogDire
     Arc::new(loaded.unwrap().0)
 }
 
-/// Parts with empty metadata, in the epoch of [`broker`](super::records::broker).
+/// Parts with empty metadata, in the epoch of [`broker`](context::testing::records::broker).
 pub fn partition_parts(environment: &Environment, logs: Arc<LogDirectories>) -> PartitionParts {
     PartitionParts {
         settings: PartitionSettings {

@@ -1,6 +1,6 @@
 //! The way to the active controller: an envelope (KIP-590) with the encoded request, who asks and
 //! from where, and the encoded answer back. In process it is a queue, to another node a connection
-//! ([`remote`]). A node with a controller uses either, as the lead moves.
+//! ([`remote`]). A node with a controller uses the queue only while it leads the quorum.
 //!
 //! Invariants:
 //! - Giving up a call harms nothing: what it asked for may have happened or may still happen.

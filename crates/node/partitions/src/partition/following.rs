@@ -4,7 +4,7 @@
 //!
 //! Invariant: whoever fetches for a partition asks it for each next fetch. If there is none, the
 //! partition does not follow that leader any more, or waits for newer metadata. Whenever that may
-//! have changed, it is in [`Partitions::followed`](super::Partitions::followed).
+//! have changed, it is in [`Partitions::followed`](crate::Partitions::followed).
 
 use std::sync::atomic::Ordering;
 

@@ -1,5 +1,5 @@
-//! Watches each log directory for a hanging disk: counts the operations that clients and followers
-//! wait for, runs the probes of a [`StallDetector`], and has the partitions review their candidacy.
+//! Watches each log directory for a hanging disk: reads its [`DiskActivity`], runs the probes of a
+//! [`StallDetector`], and has the partitions review their candidacy.
 //! When they fail over or begin to reject requests, the blocked clients are disconnected.
 //!
 //! Not the job of this module: the rules for a stall and for an abdication, which are `replica`'s.

@@ -11,7 +11,7 @@
 //!   still or is far away: those for such partitions have requests and connections of their own,
 //!   until the partition takes a marker at the first attempt.
 //! - A request without an answer is sent again under the same client id, so that the broker refuses
-//!   the first one if it arrives after all ([`super::connections`]).
+//!   the first one if it arrives after all ([`super::ProducerConnections`]).
 
 use protocol::topic::by_topic;
 use std::collections::{BTreeMap, BTreeSet};
