@@ -16,7 +16,7 @@ const OPTIMIZED_SECONDS_MIN: u32 = 60;
 /// Writes the seeds of `target` and runs it for some seconds.
 pub(crate) fn run(root: &Path, target: &str, seconds: &str) -> Result<()> {
     let seconds: u32 = seconds.parse().with_context(|| format!("read seconds `{seconds}`"))?;
-    let mut write_seeds = Command::new(workspace::built(root, "fuzz-targets")?);
+    let mut write_seeds = Command::new(workspace::built_alone(root, "fuzz-targets")?);
     workspace::run(write_seeds.arg(target).arg(root.join(CORPUS).join(target)))?;
     fuzz(root, target, seconds)
 }

@@ -1,5 +1,6 @@
 //! Where the tree is, and how a program is started in it.
 
+use std::collections::BTreeSet;
 use std::fs;
 use std::net::{Ipv4Addr, TcpListener};
 use std::path::{Path, PathBuf};
@@ -43,8 +44,36 @@ pub(crate) fn rustc_output(root: &Path, option: &str) -> Result<String> {
     Ok(String::from_utf8_lossy(&text).trim().to_owned())
 }
 
-/// Returns a Cargo command for all members. Every debug build goes through this function, so that
-/// all builds have the same features and share their libraries.
+/// Returns the distinct packages that `cargo tree` selects with `arguments`. Each is a line such as
+/// `log v0.4.0 [std]`, with a name, a version and the enabled features.
+///
+/// # Errors
+/// When Cargo fails.
+pub(crate) fn packages(root: &Path, arguments: &[&str]) -> Result<BTreeSet<String>> {
+    let mut command = cargo(root);
+    command.args(["tree", "--locked", "--prefix=none", "--format={p} [{f}]"]).args(arguments);
+    // A flag such as `--cfg tokio_unstable` can select further dependencies. This variable
+    // overrides all other sources of flags.
+    command.env("CARGO_ENCODED_RUSTFLAGS", "");
+    Ok(packages_in(&String::from_utf8_lossy(&output(&mut command)?)))
+}
+
+/// Omits the remarks in parentheses, such as a path or the mark of a repeated package.
+fn packages_in(tree: &str) -> BTreeSet<String> {
+    let package = |line: &str| {
+        let (described, features) = line.trim_end_matches(" (*)").rsplit_once(" [")?;
+        Some(format!("{} [{features}", described.split(" (").next()?))
+    };
+    tree.lines().filter_map(package).collect()
+}
+
+/// Returns the name and version in a line of [`packages`].
+pub(crate) fn without_features(package: &str) -> &str {
+    package.rsplit_once(" [").map_or(package, |(name_and_version, _)| name_and_version)
+}
+
+/// Returns a Cargo command for all members. In `.ci/run`, it also compiles the known bugs, so a
+/// check that builds in another way there compiles most libraries again.
 pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {
     let mut command = cargo(root);
     command.args([subcommand, "--workspace", "--locked"]);
@@ -63,6 +92,18 @@ pub(crate) fn built(root: &Path, package: &str) -> Result<PathBuf> {
     if !HAS_BUILT.load(Ordering::Relaxed) && std::env::var_os(IS_BUILT).is_none() {
         run(&mut build_programs(root))?;
         HAS_BUILT.store(true, Ordering::Relaxed);
+    }
+    Ok(target(root).join("debug").join(package))
+}
+
+/// As [`built`], but builds only `package` if the programs do not exist yet.
+///
+/// # Errors
+/// When it does not build.
+pub(crate) fn built_alone(root: &Path, package: &str) -> Result<PathBuf> {
+    if std::env::var_os(IS_BUILT).is_none() {
+        // With its tests, the package shares the libraries of the other commands.
+        run(cargo(root).args(["build", "--locked", "--all-targets", "--package", package]))?;
     }
     Ok(target(root).join("debug").join(package))
 }
@@ -185,5 +226,12 @@ mod tests {
     fn the_output_of_a_failing_command_is_its_complaint() {
         let error = output(Command::new("sh").args(["-c", "echo bad >&2; exit 1"])).unwrap_err();
         assert!(error.to_string().ends_with("bad"), "{error}");
+    }
+
+    #[test]
+    fn each_version_of_a_package_is_listed_once() {
+        let tree = "a v1.0.0 (/a) []\nb v1.0.0 (proc-macro) [x]\nb v2.0.0 []\n\nb v2.0.0 [] (*)";
+        let expected = ["a v1.0.0 []", "b v1.0.0 [x]", "b v2.0.0 []"];
+        assert_eq!(Vec::from_iter(packages_in(tree)), expected);
     }
 }

@@ -15,30 +15,18 @@ use crate::workspace;
 const PLATFORM: &str = "x86_64-unknown-linux-gnu";
 
 pub(super) fn measure(root: &Path) -> Result<Figures> {
-    let cargo = |line: &str| -> Result<String> {
-        // A flag such as `--cfg tokio_unstable` can select further dependencies. This variable
-        // overrides all other sources of flags.
-        let mut cargo = workspace::cargo(root);
-        cargo.args(line.split(' ')).env("CARGO_ENCODED_RUSTFLAGS", "");
-        Ok(String::from_utf8_lossy(&workspace::output(&mut cargo)?).into_owned())
-    };
-    let metadata = cargo("metadata --locked --no-deps --format-version 1")?;
-    let mut counts = programs(&serde_json::from_str(&metadata).context("parse cargo metadata")?);
-    for (name, selection) in [
-        ("packages.installed", "--package klamm --edges normal,build"),
-        ("packages.tests", "--workspace --edges normal,build,dev"),
+    let arguments = ["metadata", "--locked", "--no-deps", "--format-version=1"];
+    let metadata = workspace::output(workspace::cargo(root).args(arguments))?;
+    let mut counts = programs(&serde_json::from_slice(&metadata).context("parse cargo metadata")?);
+    for (name, members, edges) in [
+        ("packages.installed", "--package=klamm", "--edges=normal,build"),
+        ("packages.tests", "--workspace", "--edges=normal,build,dev"),
     ] {
-        let tree = cargo(&format!("tree --locked --prefix none --target {PLATFORM} {selection}"))?;
-        counts.insert(name.to_owned(), packages(&tree));
+        let packages = workspace::packages(root, &["--target", PLATFORM, members, edges])?;
+        let distinct = packages.iter().map(|package| workspace::without_features(package));
+        counts.insert(name.to_owned(), BTreeSet::from_iter(distinct).len() as u64);
     }
     Ok(counts)
-}
-
-/// Counts the distinct packages in the output of `cargo tree`, whose lines start with a name and a
-/// version.
-fn packages(tree: &str) -> u64 {
-    let packages = tree.lines().filter_map(|line| line.split(" (").next());
-    packages.filter(|package| !package.is_empty()).collect::<BTreeSet<_>>().len() as u64
 }
 
 fn programs(metadata: &Value) -> Figures {
@@ -63,13 +51,6 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-
-    #[test]
-    fn each_version_of_a_package_counts_once() {
-        let tree =
-            "a v1.0.0 (/a)\nb v1.0.0 (proc-macro)\nb v2.0.0\n\nb v2.0.0 (*)\na v1.0.0 (/a) (*)";
-        assert_eq!(packages(tree), 3);
-    }
 
     #[test]
     fn targets_count_by_what_cargo_test_does_with_them() {

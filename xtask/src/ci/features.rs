@@ -7,9 +7,9 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 
-use crate::workspace;
+use crate::workspace::{packages, without_features};
 
 /// These members keep their own features. `cargo xtask` must build quickly, and the other two have
 /// no tests.
@@ -44,18 +44,10 @@ pub(super) fn check(root: &Path) -> Result<()> {
     Ok(())
 }
 
-fn packages(root: &Path, selection: &[&str]) -> Result<Packages> {
-    let mut command = workspace::cargo(root);
-    command.args(["tree", "--locked", "--prefix=none", "--format={p} [{f}]"]).args(selection);
-    let tree = String::from_utf8(workspace::output(&mut command)?).context("read `cargo tree`")?;
-    let lines = tree.lines().filter(|line| !line.is_empty());
-    Ok(lines.map(|line| line.trim_end_matches(" (*)").to_owned()).collect())
-}
-
 /// Names each package of a command whose features differ from those in the whole workspace.
 fn differences(command: &str, own: &Packages, all: &Packages) -> Vec<String> {
     let describe = |line: &String| {
-        let package = line.rsplit_once(" [").map_or(line.as_str(), |(package, _)| package);
+        let package = without_features(line);
         let in_workspace = all.iter().filter(|other| other.starts_with(&format!("{package} [")));
         let mut missing: BTreeSet<&str> = in_workspace.flat_map(|other| features(other)).collect();
         missing.retain(|name| features(line).all(|enabled| enabled != *name));

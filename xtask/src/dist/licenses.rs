@@ -37,9 +37,8 @@ pub(super) fn collect(root: &Path) -> Result<String> {
 /// `cargo tree` selects the packages, because `cargo metadata` adds those of tests' features.
 fn linked_packages(root: &Path) -> Result<Vec<Value>> {
     let cargo = |line: &str| workspace::output(workspace::cargo(root).args(line.split(' ')));
-    let tree = cargo("tree --locked --package klamm --edges normal,no-proc-macro --prefix none")?;
-    let tree = String::from_utf8_lossy(&tree);
-    let linked: BTreeSet<&str> = tree.lines().filter_map(|line| line.split(" (").next()).collect();
+    let linked = workspace::packages(root, &["--package=klamm", "--edges=normal,no-proc-macro"])?;
+    let linked = BTreeSet::from_iter(linked.iter().map(|line| workspace::without_features(line)));
     let metadata = cargo("metadata --locked --format-version 1 --filter-platform host-tuple")?;
     let metadata: Value = serde_json::from_slice(&metadata).context("parse cargo metadata")?;
     let packages = metadata["packages"].as_array().context("parse cargo metadata: no packages")?;

@@ -7,7 +7,7 @@ use regex::Regex;
 
 use super::Finding;
 use super::files::TrackedFile;
-use super::source::first_test_line;
+use super::source::code_line_count;
 
 const LINUX_ONLY: &str = r#"(?x)
     "/(proc|sys|dev/shm)\b
@@ -26,9 +26,7 @@ pub(super) fn linux_only(file: &TrackedFile) -> Vec<Finding> {
     if !file.is_rust() || file.is_test() || matches!(module, "platform" | "platform.rs") {
         return Vec::new();
     }
-    // `mod tests;` may precede the code.
-    let tests = first_test_line(file).filter(|_| file.text().contains("mod tests {"));
-    let lines = file.text().lines().enumerate().take(tests.unwrap_or(usize::MAX));
+    let lines = file.text().lines().enumerate().take(code_line_count(file));
     lines
         .filter(|(_, line)| !line.trim_start().starts_with("//"))
         .filter_map(|(index, line)| {

@@ -104,6 +104,13 @@ pub(super) fn first_test_line(file: &TrackedFile) -> Option<usize> {
     lines.iter().rposition(|line| *line == "#[cfg(test)]")
 }
 
+/// The number of lines of a file that precede its tests. A `mod tests;` may precede the code, so
+/// only a module with a body ends it.
+pub(super) fn code_line_count(file: &TrackedFile) -> usize {
+    let has_tests = file.is_test() || file.text().contains("mod tests {");
+    first_test_line(file).filter(|_| has_tests).unwrap_or_else(|| file.text().lines().count())
+}
+
 fn lines_with(file: &TrackedFile, marks: &[&str], first: usize, verdict: &str) -> Vec<Finding> {
     let lines = file.text().lines().enumerate().skip(first);
     lines

@@ -5,7 +5,7 @@
 use super::Finding;
 use super::crates::Crate;
 use super::files::TrackedFile;
-use super::source::first_test_line;
+use super::source::code_line_count;
 
 /// The compiler analyzes a crate on one core, and does so again after every change in the crate.
 const CODE_LINES_MAX: usize = 30_000;
@@ -13,8 +13,7 @@ const CODE_LINES_MAX: usize = 30_000;
 /// Finds a crate with too many lines. Tests and generated files do not count.
 pub(super) fn large_crate(each: &Crate, files: &[TrackedFile]) -> Vec<Finding> {
     let code = sources(each, files).filter(|file| !file.is_generated());
-    let lines: usize =
-        code.map(|file| first_test_line(file).unwrap_or(file.text().lines().count())).sum();
+    let lines: usize = code.map(code_line_count).sum();
     if lines <= CODE_LINES_MAX {
         return Vec::new();
     }
@@ -26,7 +25,9 @@ pub(super) fn large_crate(each: &Crate, files: &[TrackedFile]) -> Vec<Finding> {
 pub(super) fn wrong_test_settings(each: &Crate, files: &[TrackedFile]) -> Vec<Finding> {
     let path = format!("{}/Cargo.toml", each.folder);
     let manifest = files.iter().find(|file| file.path == path).map_or("", TrackedFile::text);
-    let is_off = |key: &str| manifest.lines().any(|line| line == format!("{key} = false"));
+    let library = manifest.lines().skip_while(|line| *line != "[lib]").skip(1);
+    let library = library.take_while(|line| !line.starts_with('['));
+    let is_off = |key: &str| library.clone().any(|line| line == format!("{key} = false"));
     let any = |has: fn(&str) -> bool| sources(each, files).any(|file| has(file.text()));
     let is_library = sources(each, files).any(|file| file.path.ends_with("/src/lib.rs"));
     let mut messages = Vec::new();
@@ -73,18 +74,20 @@ mod tests {
         let full = "code\n".repeat(CODE_LINES_MAX);
         assert_eq!(count(large_crate, "", &format!("{full}code\n")), 1);
         assert_eq!(count(large_crate, "", &format!("{full}#[cfg(test)]\nmod tests {{}}\n")), 0);
+        assert_eq!(count(large_crate, "", &format!("#[cfg(test)]\nmod tests;\n{full}")), 1);
     }
 
     #[test]
     fn hidden_tests_and_empty_doctest_runs_are_found() {
         let (example, diagram) = ("/// ```\n/// f();\n/// ```", "//! ```text\n//! a\n//! ```");
-        let off = "test = false\ndoctest = false";
+        let off = "[lib]\ntest = false\ndoctest = false";
         for (manifest, source, expected) in [
             ("", example, 0),
             (off, diagram, 0),
             (off, example, 1),
             ("", diagram, 1),
             (off, "#[cfg(test)]", 1),
+            ("[lib]\ndoctest = false\n[[bin]]\ntest = false", "#[cfg(test)]", 0),
         ] {
             assert_eq!(count(wrong_test_settings, manifest, source), expected, "{source}");
         }
