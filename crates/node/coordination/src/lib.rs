@@ -9,5 +9,5 @@
 
 pub mod coordinators;
 pub mod producers;
-mod route;
+pub mod route;
 pub mod shares;

@@ -8,7 +8,8 @@
 
 use std::sync::Arc;
 
-use metadata::image::MetadataImage;
+use context::metadata_cache::Published;
+use coordination::route::Route;
 use net::server::Handled;
 use protocol::generated::find_coordinator_response::Coordinator;
 use protocol::generated::{FindCoordinatorRequest, FindCoordinatorResponse};
@@ -30,8 +31,7 @@ const NO_PORT: i32 = -1;
 pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, Unanswerable> {
     let request: FindCoordinatorRequest<'_> = call.decode()?;
     let published = broker.metadata.current();
-    let image = &published.image;
-    let find = |key| find(&broker, &call, image, request.key_type, key);
+    let find = |key| find(&broker, &call, &published, request.key_type, key);
     let throttle_time_ms = call.throttle_time_ms();
     if call.context.api_version >= FIRST_WITH_BATCHES {
         let keys = request.coordinator_keys.iter();
@@ -58,16 +58,16 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
 fn find<'a>(
     broker: &Broker,
     call: &Call,
-    image: &'a MetadataImage,
+    published: &'a Published,
     key_type: i8,
     key: &'a str,
 ) -> Coordinator<'a> {
     let found = match check(broker, call, key_type, key) {
-        Ok(()) if key_type == GROUP => find_leader(broker, call, image, CONSUMER_OFFSETS, key),
+        Ok(()) if key_type == GROUP => find_leader(broker, call, published, CONSUMER_OFFSETS, key),
         Ok(()) if key_type == TRANSACTION => {
-            find_leader(broker, call, image, TRANSACTION_STATE, key)
+            find_leader(broker, call, published, TRANSACTION_STATE, key)
         }
-        Ok(()) => find_leader(broker, call, image, SHARE_GROUP_STATE, key),
+        Ok(()) => find_leader(broker, call, published, SHARE_GROUP_STATE, key),
         Err(error) => Err(error),
     };
     found.unwrap_or_else(|error_code| {
@@ -112,29 +112,24 @@ fn check(broker: &Broker, call: &Call, key_type: i8, key: &str) -> Result<(), Er
 fn find_leader<'a>(
     broker: &Broker,
     call: &Call,
-    image: &'a MetadataImage,
+    published: &'a Published,
     topic_name: &str,
     key: &'a str,
 ) -> Result<Coordinator<'a>, ErrorCode> {
-    let Some(topic) = image.topics().by_name(topic_name) else {
+    if published.image.topics().by_name(topic_name).is_none() {
         broker.topic_creation.begin_internal(topic_name);
-        return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE);
-    };
+    }
     let listener = call.context.connection.listener.as_str();
-    let partition_count = i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX);
-    let found = (partition_count > 0).then(|| {
-        let index = coordinator::partition_for(key, partition_count);
-        let leader = topic.partitions.get(&index)?.leader;
-        let (leader, endpoint) = image.cluster().reachable_broker(leader, listener)?;
-        Some(Coordinator {
-            key: key.into(),
-            node_id: leader.id,
-            host: endpoint.host.as_str().into(),
-            port: i32::from(endpoint.port),
-            ..Coordinator::default()
-        })
-    });
-    found.flatten().ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)
+    let (leader, endpoint) = Route::find(published, topic_name, key)
+        .and_then(|route| published.image.cluster().reachable_broker(route.leader.0, listener))
+        .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
+    Ok(Coordinator {
+        key: key.into(),
+        node_id: leader.id,
+        host: endpoint.host.as_str().into(),
+        port: i32::from(endpoint.port),
+        ..Coordinator::default()
+    })
 }
 
 /// Whether a key has the form of a share partition's: group, topic id, partition.
