@@ -69,7 +69,7 @@ pub use snapshot::{SnapshotBuilder, SnapshotStart};
 pub use snapshot_decoder::{
     Snapshot, SnapshotDecoder, SnapshotError, SnapshotHeader, SnapshotRecords,
 };
-pub use snapshot_id::{OffsetAndEpoch, SnapshotFileKind, SnapshotFileName};
+pub use snapshot_id::{NotASnapshot, OffsetAndEpoch, SnapshotFileKind, SnapshotFileName};
 pub use snapshot_rules::{RetainedSnapshot, SnapshotRetention, SnapshotSchedule, first_to_keep};
 pub use timeouts::Timeouts;
 pub use voter_history::VoterHistory;

@@ -43,27 +43,11 @@ impl Timeouts {
 
     /// The wait of a successor at this position among `count`: the first stands for election at
     /// once, each later one waits twice as long as the one before it, as in Kafka.
-    pub(crate) fn succession_ms(&self, position: usize, count: usize) -> u64 {
+    pub fn succession_ms(&self, position: usize, count: usize) -> u64 {
         match position {
             0 => 0,
             _ if position >= count => self.election_backoff_max_ms,
             _ => self.election_backoff_max_ms >> (count - position).min(63),
         }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn successors_wait_for_those_before_them() {
-        let waits = |count| {
-            let wait = |position| Timeouts::DEFAULT.succession_ms(position, count);
-            (0..=count).map(wait).collect::<Vec<_>>()
-        };
-        assert_eq!(waits(0), [0]);
-        assert_eq!(waits(2), [0, 500, 1000]);
-        assert_eq!(waits(4), [0, 125, 250, 500, 1000]);
     }
 }

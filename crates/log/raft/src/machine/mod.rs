@@ -459,6 +459,3 @@ fn voters_in_force<'a>(history: &'a VoterHistory, configured: &'a VoterSet) -> &
         (KraftVersion::Zero, _) | (KraftVersion::One, None) => configured,
     }
 }
-
-#[cfg(test)]
-mod tests;

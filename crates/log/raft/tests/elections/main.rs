@@ -1,5 +1,5 @@
-//! Whole quorums over logs in memory: transcripts of typical situations, and many random runs with
-//! faults.
+//! These tests run whole quorums over logs in memory, in transcripts of typical situations and in
+//! many random runs with faults. They also check a single replica and the rules for snapshots.
 
 #[cfg(test)]
 mod cluster;
@@ -8,9 +8,19 @@ mod invariants;
 #[cfg(test)]
 mod lost_logs;
 #[cfg(test)]
+mod replicas;
+#[cfg(test)]
 mod seeds;
 #[cfg(test)]
 mod simulation;
+#[cfg(test)]
+mod single_replica;
+#[cfg(test)]
+mod snapshot_names;
+#[cfg(test)]
+mod snapshot_rules;
+#[cfg(test)]
+mod timeouts;
 #[cfg(test)]
 mod toy_log;
 #[cfg(test)]

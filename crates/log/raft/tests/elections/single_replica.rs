@@ -1,14 +1,14 @@
-//! The beginning of a replica by itself: what it writes first, and which quorum it refuses. Whole
-//! quorums have their transcripts in `testscripts`.
+//! These tests drive one replica by itself. They check what it writes first, which quorums it
+//! refuses, and how it follows a leader.
 
+use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use protocol::{ErrorCode, Uuid};
-
-use super::*;
-use crate::context::LogView;
-use crate::messages::{FetchAnswer, FetchContent, Vote};
-use crate::snapshot_id::OffsetAndEpoch;
-use crate::voters::{Endpoint, ReplicaKey};
+use raft::{
+    BatchContent, Context, ControlRecord, Effect, ElectionState, Endpoint, FetchAnswer,
+    FetchContent, KraftVersion, LeaderAndEpoch, LogBatch, LogView, OffsetAndEpoch, Raft, Replica,
+    ReplicaKey, SnapshotHeader, SoleVoterError, Timeouts, Vote, Voter, VoterHistory, VoterSet,
+};
 
 /// A log that ends at an offset, all of it durable.
 struct Ends(i64);
@@ -270,6 +270,6 @@ fn a_stored_recovery_continues_only_with_a_partial_log() {
         (stored.election.epoch, stored.election.is_recovering) = (LeaderEpoch(3), true);
         let mut raft = Raft::new(stored);
         raft.start(&context(&Ends(end)));
-        assert_eq!((raft.abstains(), raft.leadership().is_none()), (abstains, abstains));
+        assert_eq!((raft.abstains(), raft.replicas().is_none()), (abstains, abstains));
     }
 }
