@@ -18,14 +18,19 @@ use crate::identity::LogIdentity;
 
 /// The offsets that are written down.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Checkpoints {
-    pub(crate) recovery_point: Offset,
-    pub(crate) high_watermark: Offset,
+pub struct Checkpoints {
+    /// The log was on the disk up to this offset.
+    pub recovery_point: Offset,
+    /// Records were committed up to this offset.
+    pub high_watermark: Offset,
 }
 
 impl Checkpoints {
     /// Loads them; 0 where there is none.
-    pub(crate) async fn load(
+    ///
+    /// # Errors
+    /// When a file cannot be read. A malformed file counts as absent.
+    pub async fn load(
         disk: &dyn Disk,
         identity: &LogIdentity,
         directory: &Path,
@@ -40,7 +45,10 @@ impl Checkpoints {
 
     /// Saves those that differ from `saved`. On a full disk earlier ones stay, which are true as
     /// well, unless they are higher. Then none is.
-    pub(crate) async fn save(
+    ///
+    /// # Errors
+    /// When the disk fails for another reason than being full.
+    pub async fn save(
         self,
         disk: &dyn Disk,
         identity: &LogIdentity,
@@ -93,27 +101,5 @@ async fn save(
         }
         Err(full) if full.kind() == DiskErrorKind::NoSpace => Ok(()),
         saved => saved,
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use storage::disk::simulated::SimulatedDisk;
-
-    use super::*;
-    use crate::CLUSTER_METADATA;
-
-    #[tokio::test]
-    async fn a_full_disk_keeps_no_offset_that_is_too_high() {
-        let disk = SimulatedDisk::new(1);
-        let directory = Path::new("log");
-        disk.create_directories(directory).await.unwrap();
-        let at = |offset| Checkpoints { recovery_point: Offset(offset), high_watermark: Offset(0) };
-        at(100).save(&disk, CLUSTER_METADATA, directory, at(0)).await.unwrap();
-        disk.set_capacity(Some(0));
-        at(120).save(&disk, CLUSTER_METADATA, directory, at(100)).await.unwrap();
-        assert_eq!(Checkpoints::load(&disk, CLUSTER_METADATA, directory).await.unwrap(), at(100));
-        at(50).save(&disk, CLUSTER_METADATA, directory, at(100)).await.unwrap();
-        assert_eq!(Checkpoints::load(&disk, CLUSTER_METADATA, directory).await.unwrap(), at(0));
     }
 }

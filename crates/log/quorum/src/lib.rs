@@ -69,6 +69,7 @@ mod voter_messages;
 mod voter_probe;
 mod voter_requests;
 
+pub use checkpoints::Checkpoints;
 pub use cluster_metadata::*;
 pub use copying::{CopyError, FetchFailure, ObserverOptions};
 pub use description::{QuorumDescription, ReplicaDescription};

@@ -3,6 +3,7 @@
 
 #![allow(clippy::unwrap_used, clippy::expect_used, reason = "helpers of tests may fail like tests")]
 
+mod checkpoints;
 mod controllers;
 mod crash;
 mod damage;
@@ -13,6 +14,7 @@ mod location;
 mod lost_files;
 mod node;
 mod other_log;
+mod quorum_state;
 mod snapshots;
 mod storms;
 mod voters;
