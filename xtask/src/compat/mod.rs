@@ -7,6 +7,7 @@ mod compaction;
 mod connect;
 mod directories;
 mod dump_log;
+mod elections;
 mod examples;
 mod frameworks;
 mod golden;
@@ -111,6 +112,7 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "mixed-quorum-4.4",
         work: |root| run_check_of(NEXT_KAFKA, root, "mixed-quorum", &["klamm"]),
     },
+    Stage { name: "elections", work: elections::run_fresh_seeds },
     Stage { name: "sweep-kafka", work: sweep::check_recording },
     Stage { name: "clients-long", work: clients::compare_long },
     Stage { name: "clients-cluster", work: clients::compare_cluster },
