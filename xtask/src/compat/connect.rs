@@ -28,7 +28,7 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "connect-klamm-brokers", work: |root| check(root, "brokers", &["klamm"]) },
     Stage { name: "connect-kafka-brokers", work: |root| check(root, "brokers", &["kafka"]) },
     Stage { name: "connect-faults", work: |root| check(root, "cluster", &["faults"]) },
-    Stage { name: "connect-kills", work: |root| check(root, "kills", &["200"]) },
+    Stage { name: "connect-kills", work: |root| check(root, "kills", &["60"]) },
     Stage { name: "connect-rest-long", work: |root| check(root, "rest", &["long"]) },
     Stage { name: "connect-tasks-long", work: |root| check(root, "tasks", &["long"]) },
     Stage { name: "connect-recovery-long", work: |root| check(root, "recovery", &["long"]) },

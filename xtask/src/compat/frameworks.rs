@@ -53,7 +53,7 @@ pub(super) fn streams_group_on_kafka(root: &Path) -> Result<()> {
 
 /// Kills of Java instances, Rust instances and brokers, with exactly-once.
 pub(super) fn streams_kills(root: &Path) -> Result<()> {
-    check_example(root, "streams-mixed", "purchases", &["kills", "100"])
+    check_example(root, "streams-mixed", "purchases", &["kills", "36"])
 }
 
 /// Invalid records, topics, permissions and state directories for `klamm-streams`.

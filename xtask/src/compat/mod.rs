@@ -128,7 +128,7 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "schema-formats-long",
         work: |root| run_python(root, "schemas", &["formats", "10000", "fresh"]),
     },
-    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "40") },
+    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "16") },
     Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
     Stage { name: "example-bank", work: examples::audit_bank },

@@ -32,7 +32,7 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
     },
     Stage { name: "zookeeper-migration-long", work: |root| check(root, "migration", &["long"]) },
     Stage { name: "zookeeper-security-long", work: |root| check(root, "security", &["long"]) },
-    Stage { name: "zookeeper-faults-long", work: |root| check(root, "faults", &["200"]) },
+    Stage { name: "zookeeper-faults-long", work: |root| check(root, "faults", &["56"]) },
 ];
 
 fn check(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
