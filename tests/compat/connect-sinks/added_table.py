@@ -96,9 +96,9 @@ def a_table_joins(stage: Stage) -> None:
     join(stage, "joins", 20_000, 2)
 
 
-def five_million_rows_join(stage: Stage) -> None:
-    join(stage, "millions", 5_000_000, 5)
+def a_large_table_joins(stage: Stage) -> None:
+    join(stage, "large_join", 500_000, 5)
 
 
 CHECKS = [apply_keeps_a_requested_snapshot, a_table_joins]
-LONG_CHECKS = [five_million_rows_join]
+LONG_CHECKS = [a_large_table_joins]

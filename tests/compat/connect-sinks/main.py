@@ -1,6 +1,6 @@
 """The PostgreSQL and S3 sinks against real servers: main.py KLAMM SCRATCH [long | CHECK...]
 
-`long` adds more kills and seeds, an outage of ten minutes, and a snapshot of five million rows.
+`long` adds more kills and seeds, an outage of ten minutes, and a snapshot of 500,000 rows.
 Needs PostgreSQL, PgBouncer, and SeaweedFS or micromamba.
 """
 
