@@ -61,11 +61,9 @@ pub(super) fn streams_bad_input(root: &Path) -> Result<()> {
     check_example(root, "streams-bad-input", "tally", &[])
 }
 
-/// Streams and Connect on a cluster where each has only the ACLs that it needs.
-pub(super) fn least_privilege(root: &Path) -> Result<()> {
-    ["streams", "connect"].into_iter().try_for_each(|name| {
-        workspace::run(python_check(root, name)?.args(["3", &FEW.to_string(), "--acls"]))
-    })
+/// Runs `streams` or `connect` on a cluster where it has only the ACLs that it needs.
+pub(super) fn least_privilege(root: &Path, name: &str) -> Result<()> {
+    workspace::run(python_check(root, name)?.args(["3", &FEW.to_string(), "--acls"]))
 }
 
 /// MirrorMaker 2 between Apache Kafka and Klamm, and an application that moves.

@@ -37,7 +37,7 @@ pub(super) fn tls(root: &Path) -> Result<()> {
 }
 
 /// The same with nodes of both kinds in one cluster.
-pub(super) fn mixed_tls(root: &Path) -> Result<()> {
+pub(super) fn tls_mixed(root: &Path) -> Result<()> {
     check(root, "tls", &["klamm", "kafka", "klamm"])?;
     check(root, "tls", &["kafka", "klamm", "kafka"])
 }
