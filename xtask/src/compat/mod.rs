@@ -91,6 +91,10 @@ const SCENARIOS: &[Stage] = &[
     },
     // The web console in a browser; see `tests/compat/console`.
     Stage { name: "console", work: |root| run_python(root, "console", &[]) },
+    Stage {
+        name: "console-short",
+        work: |root| run_python(root, "console", &["overview", "shell"]),
+    },
 ];
 
 const DEFAULT_GROUPS: [&[Stage]; 4] =
