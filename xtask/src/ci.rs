@@ -29,11 +29,12 @@ const STAGES: &[Stage] = &[
     Stage { name: "tests", work: |root| workspace::run(&mut workspace::whole(root, "test")) },
 ];
 
-/// Added by `--full`: each compiles most of the workspace again. `.ci/checks.txt` schedules them.
+/// Added by `--full`: each compiles much of the workspace again. `.ci/checks.txt` schedules them.
 const LONG_STAGES: &[Stage] = &[
     Stage { name: "macOS target", work: macos::check_target },
     Stage { name: "portable side", work: macos::test_portable_side },
     Stage { name: "library API", work: api::check },
+    Stage { name: "node alone", work: test_node_alone },
 ];
 
 const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
@@ -98,6 +99,18 @@ fn check_lints(root: &Path) -> Result<()> {
     cargo(root, &["clippy", "--workspace", "--all-targets", "--locked", "--", "-D", "warnings"])?;
     // In the workspace, it always has the feature `schemas`.
     cargo(root, &["clippy", "--package", "klamm-streams", "--locked", "--", "-D", "warnings"])
+}
+
+/// Checks `klamm` without its default features.
+fn test_node_alone(root: &Path) -> Result<()> {
+    let selection = ["--package", "klamm", "--no-default-features", "--locked"];
+    // Without tests, the dependencies have only the features that such an install gives them.
+    cargo(root, &[&["clippy"], &selection[..], &["--", "-D", "warnings"]].concat())?;
+    let mut test = workspace::cargo(root);
+    test.arg("test").args(selection).args(workspace::mutants_option());
+    let outcome = workspace::run(test.args(["--test", "cli", "omitted::"]));
+    // The test has replaced the program that the scenarios run.
+    workspace::run(&mut workspace::build_programs(root)).and(outcome)
 }
 
 fn build_documentation(root: &Path) -> Result<()> {

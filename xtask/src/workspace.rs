@@ -77,8 +77,13 @@ pub(crate) fn without_features(package: &str) -> &str {
 pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {
     let mut command = cargo(root);
     command.args([subcommand, "--workspace", "--locked"]);
-    command.args(std::env::var_os(WITH_MUTANTS).map(|_| MUTANTS));
+    command.args(mutants_option());
     command
+}
+
+/// Returns the option that compiles the known bugs, if this process belongs to `.ci/run`.
+pub(crate) fn mutants_option() -> Option<&'static str> {
+    std::env::var_os(WITH_MUTANTS).map(|_| MUTANTS)
 }
 
 /// Builds all programs without optimization, and returns the path of the program of `package`.
@@ -188,7 +193,7 @@ pub(crate) fn sorted_entries(folder: &Path) -> Result<Vec<PathBuf>> {
     Ok(paths)
 }
 
-fn build_programs(root: &Path) -> Command {
+pub(crate) fn build_programs(root: &Path) -> Command {
     let mut command = whole(root, "build");
     command.args(["--quiet", "--bins", "--examples"]);
     command

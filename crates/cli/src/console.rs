@@ -9,8 +9,8 @@ use std::{fs, io, thread};
 use anyhow::{Context, Result, ensure};
 use client::Address;
 use client::properties::librdkafka_hint;
-use connect::{https_acceptor, read_properties};
 use console::{ConnectCluster, Settings};
+use rest::https_acceptor;
 use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
 use terminal::arguments::{OptionSpec, Values};
@@ -20,6 +20,7 @@ use tools::cluster::local;
 use tools::system;
 
 use crate::connect::endpoint;
+use crate::https::read_settings;
 use crate::process::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url};
 
 pub(crate) const CONTROL: Control = Control {
@@ -220,7 +221,7 @@ fn connect_cluster(url: String, values: &Values) -> Result<ConnectCluster> {
     ensure!(!url.contains('@'), "--connect takes no credentials; set KLAMM_CONNECT_USER instead");
     let tls = file(values, CONNECT_CONFIG.long)?.unwrap_or_default();
     let (url, client) = endpoint::resolve(url, tls, None);
-    Ok(ConnectCluster { url, client: client.into() })
+    Ok(ConnectCluster { url, client })
 }
 
 fn schema_registry(url: String, values: &Values) -> Result<schema::Registry> {
@@ -241,5 +242,5 @@ fn schema_registry(url: String, values: &Values) -> Result<schema::Registry> {
 }
 
 fn file(values: &Values, option: &str) -> Result<Option<ConfigMap>> {
-    Ok(values.last(option).map(|path| read_properties(path.as_ref())).transpose()?)
+    values.last(option).map(read_settings).transpose()
 }

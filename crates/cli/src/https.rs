@@ -14,10 +14,15 @@ pub(crate) const TLS_CONFIG: OptionSpec = OptionSpec::optional(
 
 /// The `ssl.*` keys of `--command-config` and `--ca-file`.
 pub(crate) fn tls_settings(values: &Values) -> Result<ConfigMap> {
-    let tls = values.last(TLS_CONFIG.long).map(|file| connect::read_properties(file.as_ref()));
+    let tls = values.last(TLS_CONFIG.long).map(read_settings);
     let mut tls = tls.transpose()?.unwrap_or_default();
     if let Some(file) = values.last(CA_FILE.long) {
         tls.set("ssl.truststore.location", file);
     }
     Ok(tls)
+}
+
+/// Reads a properties file with `ssl.*` keys.
+pub(crate) fn read_settings(path: &str) -> Result<ConfigMap> {
+    Ok(tools::cluster::file(path)?.into_iter().collect())
 }

@@ -14,7 +14,7 @@ mod json_file;
 mod metrics_table;
 pub mod node_files;
 mod producing;
-mod schemas;
+pub mod schemas;
 mod single_value;
 pub mod system;
 #[cfg(test)]

@@ -44,7 +44,7 @@ pub(super) fn build(root: &Path, is_quick: bool) -> Result<Programs> {
     command.args(["--no-run", workspace::MUTANTS]);
     command.arg("--message-format=json-render-diagnostics");
     command.args(TESTS.iter().flat_map(|test| ["--test", test]));
-    command.args((!is_quick).then_some(["--lib", "--test", "node"]).into_iter().flatten());
+    command.args((!is_quick).then_some("--tests"));
     let said = workspace::output(command.stderr(Stdio::inherit()))?;
     let said = String::from_utf8(said).context("read what cargo says")?;
     let mut programs = BTreeMap::new();

@@ -2,7 +2,7 @@
 
 use std::env;
 
-use connect::RestClient;
+use rest::RestClient;
 use security::{ConfigMap, Secret};
 
 /// The URL with its scheme, and a client for it. `user` is `USER:PASSWORD`.

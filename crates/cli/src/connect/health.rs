@@ -4,8 +4,8 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
-use connect::{Method, RestClient, RestRequest};
 use inspection::collected;
+use rest::{Method, RestClient, RestRequest};
 use security::ConfigMap;
 use serde_json::Value;
 use terminal::call::Call;

@@ -11,8 +11,10 @@ use tools::system;
 
 use super::discovery::Membership;
 use super::{console, init, topics};
+#[cfg(feature = "connect")]
 use crate::connect::worker;
 use crate::process::Control;
+#[cfg(feature = "schemas")]
 use crate::schemas::registry;
 use crate::server::{self, StartArguments};
 use crate::zookeeper;
@@ -43,9 +45,18 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     match server {
         Server::Node(node) => run_node(&node, variables, out),
         Server::ZooKeeper => zookeeper::start::run_with_variables(variables, out),
+        #[cfg(feature = "connect")]
         Server::Worker(properties) => worker::run_with_properties(properties, &variables, out),
+        #[cfg(not(feature = "connect"))]
+        Server::Worker(_) => Err(crate::omitted::error("a Connect worker", "connect")),
+        #[cfg(feature = "schemas")]
         Server::Registry(properties) => registry::run_with_properties(properties, &variables, out),
+        #[cfg(not(feature = "schemas"))]
+        Server::Registry(_) => Err(crate::omitted::error("a schema registry", "schemas")),
+        #[cfg(feature = "console")]
         Server::Console(plan) => match console::exec(&plan, variables)? {},
+        #[cfg(not(feature = "console"))]
+        Server::Console(_) => Err(crate::omitted::error("the console", "console")),
     }
 }
 

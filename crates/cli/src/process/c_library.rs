@@ -7,7 +7,6 @@ use std::ffi::{CStr, CString};
 use std::{env, mem, ptr};
 
 use security::java_options::{JavaOptions, KAFKA_VARIABLES, KRB5_FILE};
-use zookeeper::Sources;
 
 /// Passes the `krb5.conf` that Kafka's variables name, or else ZooKeeper's, to the Kerberos
 /// library, which takes its path only from the environment. Must be called before there are other
@@ -15,7 +14,11 @@ use zookeeper::Sources;
 #[expect(unsafe_code, reason = "the C library reads the environment without a lock")]
 pub(crate) fn apply_krb5_property(variables: &[(String, String)]) {
     let value = |name: &str| tools::system::variable(variables, name).map(str::to_owned);
-    let names = [&["CLIENT_JVMFLAGS"][..], &Sources::JAVA_VARIABLES, &KAFKA_VARIABLES].concat();
+    #[cfg(feature = "zookeeper")]
+    let of_zookeeper = [&["CLIENT_JVMFLAGS"][..], &zookeeper::Sources::JAVA_VARIABLES].concat();
+    #[cfg(not(feature = "zookeeper"))]
+    let of_zookeeper: Vec<&str> = Vec::new();
+    let names = [&of_zookeeper[..], &KAFKA_VARIABLES].concat();
     let options = JavaOptions::of_variables(&names, value);
     if let Some(path) = options.get(KRB5_FILE).filter(|path| !path.is_empty()) {
         // SAFETY: The callers have started no thread that could read the environment.

@@ -104,6 +104,7 @@ impl Loggers for LogLevels {
     }
 }
 
+#[cfg(feature = "connect")]
 impl connect::LogFilter for LogLevels {
     fn levels(&self) -> BTreeMap<String, LevelFilter> {
         Loggers::levels(self).into_iter().map(|(name, level)| (name, filter_of(level))).collect()

@@ -8,4 +8,5 @@ pub(crate) mod reading;
 pub(crate) mod registry;
 mod session;
 pub(crate) mod transfer;
+#[cfg(feature = "zookeeper")]
 mod zookeeper;

@@ -17,10 +17,13 @@ use terminal::signals::StopSignal;
 use tools::cluster::local;
 use tools::system;
 
+#[cfg(feature = "zookeeper")]
+use super::zookeeper::brokers_in_zookeeper;
 use crate::process::control::OVERRIDE;
 use crate::process::{self, Control, Launch, Presence, REGISTRY_PROCESS_NAME, Starter};
 
 pub(super) const SERVERS_KEY: &str = "kafkastore.bootstrap.servers";
+const ZOOKEEPER_KEY: &str = "kafkastore.connection.url";
 /// The variables that Confluent's script passes to the JVM, and Kafka's.
 const JAVA_VARIABLES: [&str; 2] = ["KAFKA_OPTS", "SCHEMA_REGISTRY_OPTS"];
 
@@ -110,7 +113,7 @@ fn run_until_stopped(
     let mut presence = Presence::begin(REGISTRY_PROCESS_NAME, None, variables);
     providers::resolve(&mut properties, variables)?;
     properties.retain(|key, _| !providers::is_of_provider(key));
-    super::zookeeper::find_brokers(&mut properties)?;
+    find_brokers(&mut properties)?;
     let config = RegistryConfig::new(properties, defaults).context("start registry")?;
     for key in config.unknown_keys() {
         tracing::warn!("the configuration {key} has no effect");
@@ -153,4 +156,21 @@ async fn serve(
     presence.publish_stopping();
     server.stop().await;
     Ok(signal)
+}
+
+/// Sets the brokers of an old configuration, which names only ZooKeeper.
+fn find_brokers(properties: &mut ConfigMap) -> Result<()> {
+    let get = |key| properties.get(key).map(str::trim).filter(|value| !value.is_empty());
+    let (None, Some(url)) = (get(SERVERS_KEY), get(ZOOKEEPER_KEY)) else {
+        return Ok(());
+    };
+    let protocol = get("kafkastore.security.protocol").unwrap_or("PLAINTEXT");
+    let servers = brokers_in_zookeeper(url, protocol)?;
+    properties.set(SERVERS_KEY, servers);
+    Ok(())
+}
+
+#[cfg(not(feature = "zookeeper"))]
+fn brokers_in_zookeeper(_url: &str, _protocol: &str) -> Result<String> {
+    Err(crate::omitted::error(&format!("{ZOOKEEPER_KEY} without {SERVERS_KEY}"), "zookeeper"))
 }

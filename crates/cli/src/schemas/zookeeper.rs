@@ -4,7 +4,6 @@
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, ensure};
-use security::ConfigMap;
 use serde_json::Value;
 use zookeeper_shell::Registry;
 
@@ -13,31 +12,24 @@ use super::registry::SERVERS_KEY;
 const TIMEOUT: Duration = Duration::from_secs(120);
 const BACKOFF: Duration = Duration::from_millis(250);
 
-/// Sets the brokers, unless they are set. Blocks until one is registered.
-pub(super) fn find_brokers(properties: &mut ConfigMap) -> Result<()> {
-    let get = |key| properties.get(key).map(str::trim).filter(|value| !value.is_empty());
-    let (None, Some(url)) = (get(SERVERS_KEY), get("kafkastore.connection.url")) else {
-        return Ok(());
-    };
+/// Returns the listeners with `protocol` as bootstrap servers. Blocks until a broker is registered.
+pub(super) fn brokers_in_zookeeper(url: &str, protocol: &str) -> Result<String> {
     tracing::info!("looking for the brokers in ZooKeeper at {url}");
-    let protocol = get("kafkastore.security.protocol").unwrap_or("PLAINTEXT");
     let (zookeeper, deadline) = (Registry::open(url)?, Instant::now() + TIMEOUT);
-    let servers = loop {
+    loop {
         let brokers = zookeeper.is_connected().then(|| zookeeper.children("/brokers/ids").ok());
         let brokers = brokers.flatten().unwrap_or_default();
         let servers =
             Vec::from_iter(brokers.iter().flat_map(|(_, data)| addresses(data, protocol)));
         if !servers.is_empty() {
-            break servers.join(",");
+            return Ok(servers.join(","));
         }
         ensure!(
             Instant::now() < deadline,
             "ZooKeeper at {url} has no broker with a {protocol} listener; set {SERVERS_KEY}"
         );
         std::thread::sleep(BACKOFF);
-    };
-    properties.set(SERVERS_KEY, servers);
-    Ok(())
+    }
 }
 
 /// The endpoints of a broker's znode that have this protocol.

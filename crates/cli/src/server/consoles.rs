@@ -41,6 +41,9 @@ pub(super) struct NodeConsole {
 /// The port of the console, if the options ask for one.
 pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     let is_requested = values.has(CONSOLE.long) || values.has(CONSOLE_PORT.long);
+    if is_requested && cfg!(not(feature = "console")) {
+        return Err(crate::omitted::error("--console", "console"));
+    }
     is_requested.then(|| console_url::port(values, CONSOLE_PORT.long)).transpose()
 }
 

@@ -33,6 +33,10 @@ mod status;
 mod stop;
 pub(crate) mod stop_workers;
 pub(crate) mod takeover;
+#[cfg(feature = "schemas")]
+mod validation;
+#[cfg(not(feature = "schemas"))]
+#[path = "validation_omitted.rs"]
 mod validation;
 
 pub(crate) use addresses::{addresses, local_brokers};

@@ -6,7 +6,7 @@
 //! - A controller makes itself the only voter only if its configuration names no other controller
 //!   and does not ask to join one.
 
-use container::{CLUSTER_IDS, INITIAL_SCRAM_USERS};
+use config::{CLUSTER_IDS, INITIAL_SCRAM_USERS};
 use std::path::Path;
 
 use anyhow::{Context, Result, bail};

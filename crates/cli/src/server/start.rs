@@ -86,7 +86,7 @@ impl Process {
             arguments,
             variables,
             data_directory: container::data_directory(variables, &working_directory),
-            mounted_file: Path::new(::container::MOUNTED_FILE),
+            mounted_file: Path::new(config::MOUNTED_FILE),
             working_directory: &working_directory,
         };
         let loggers = self.log_levels.clone();
@@ -126,7 +126,7 @@ pub(super) async fn check(
         arguments,
         variables,
         data_directory: container::data_directory(variables, directory),
-        mounted_file: Path::new(::container::MOUNTED_FILE),
+        mounted_file: Path::new(config::MOUNTED_FILE),
         working_directory: directory,
     };
     let written = invocation.load_config()?;

@@ -6,7 +6,6 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use schema::Format;
 use terminal::arguments::Grammar;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -18,12 +17,20 @@ use tools::commands::{
     streams_application_reset, streams_groups, topics, transactions, verifiable_consumer,
     verifiable_producer,
 };
+use tools::schemas::Format;
 
 use super::{completions, links, manual};
-use crate::connect::{connectors, health, worker};
+use crate::connect::health;
+#[cfg(feature = "connect")]
+use crate::connect::{connectors, worker};
+#[cfg(feature = "console")]
+use crate::console;
 use crate::node_tools::{metadata_shell, storage};
+#[cfg(feature = "schemas")]
 use crate::schemas::{evolution, reading, registry, transfer};
-use crate::{console, container, server, zookeeper};
+use crate::server;
+#[cfg(feature = "zookeeper")]
+use crate::{container, zookeeper};
 
 /// A row of the table of commands.
 pub(crate) struct Command {
@@ -38,6 +45,41 @@ pub(crate) struct Command {
     pub(crate) marks_failures: bool,
     pub(crate) run: fn(&Call, &mut dyn Output) -> Result<ExitCode>,
 }
+
+/// A row for a command of an optional product. In a build without the product's feature, the
+/// command keeps its names, and fails with the name of the feature.
+macro_rules! optional {
+    (
+        feature: $feature:literal,
+        words: $words:expr,
+        tool: $tool:expr,
+        about: $about:literal,
+        grammar: $grammar:expr,
+        run: $run:expr,
+    ) => {
+        Command {
+            words: $words,
+            tool: $tool,
+            marks_failures: false,
+            #[cfg(feature = $feature)]
+            about: $about,
+            #[cfg(feature = $feature)]
+            grammar: $grammar,
+            #[cfg(feature = $feature)]
+            run: $run,
+            #[cfg(not(feature = $feature))]
+            about: concat!("Omitted: needs the feature `", $feature, "`."),
+            #[cfg(not(feature = $feature))]
+            grammar: Grammar::of_options(concat!("This build omits `", $feature, "`."), &[]),
+            #[cfg(not(feature = $feature))]
+            run: |call, _| Err(crate::omitted::error(&call.program, $feature)),
+        }
+    };
+}
+
+/// The names of the ZooKeeper shell in Apache Kafka and in Apache ZooKeeper.
+const ZOOKEEPER_SHELL: &str = "zookeeper-shell";
+pub(super) const APACHE_ZOOKEEPER_SHELL: &str = "zkCli";
 
 pub(crate) const COMMANDS: &[Command] = &[
     Command {
@@ -120,12 +162,12 @@ pub(crate) const COMMANDS: &[Command] = &[
         marks_failures: false,
         run: health::run,
     },
-    Command {
+    optional! {
+        feature: "console",
         words: &["console"],
         tool: "kafka-web-console",
         about: "Show a cluster in a web browser.",
         grammar: console::CONTROL.grammar(),
-        marks_failures: false,
         run: console::run,
     },
     Command {
@@ -280,292 +322,292 @@ pub(crate) const COMMANDS: &[Command] = &[
         marks_failures: false,
         run: streams_application_reset::run,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connect", "start"],
         tool: "connect-start",
         about: "Start a Connect worker; no configuration is needed.",
         grammar: worker::START.grammar(),
-        marks_failures: false,
         run: worker::start,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connect", "stop"],
         tool: "connect-stop",
         about: "Stop the Connect workers on this machine.",
         grammar: server::stop_workers::CONTROL.grammar(),
-        marks_failures: false,
         run: server::stop_workers::run,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connect-distributed"],
         tool: "connect-distributed",
         about: "Start a distributed Connect worker.",
         grammar: worker::DISTRIBUTED.grammar(),
-        marks_failures: false,
         run: worker::distributed,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connect-standalone"],
         tool: "connect-standalone",
         about: "Start a standalone Connect worker.",
         grammar: worker::STANDALONE.grammar(),
-        marks_failures: false,
         run: worker::standalone,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "list"],
         tool: "kafka-connectors-list",
         about: "List connectors.",
         grammar: connectors::status::LIST.grammar(),
-        marks_failures: false,
         run: connectors::status::list,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "status"],
         tool: "kafka-connectors-status",
         about: "Show the states and failures of connectors.",
         grammar: connectors::status::STATUS.grammar(),
-        marks_failures: false,
         run: connectors::status::status,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "apply"],
         tool: "kafka-connectors-apply",
         about: "Create or update connectors from files.",
         grammar: connectors::apply::CONTROL.grammar(),
-        marks_failures: false,
         run: connectors::apply::run,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "restart"],
         tool: "kafka-connectors-restart",
         about: "Restart connectors and their tasks.",
         grammar: connectors::lifecycle::RESTART.grammar(),
-        marks_failures: false,
         run: connectors::lifecycle::restart,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "pause"],
         tool: "kafka-connectors-pause",
         about: "Pause connectors.",
         grammar: connectors::lifecycle::PAUSE.grammar(),
-        marks_failures: false,
         run: connectors::lifecycle::pause,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "resume"],
         tool: "kafka-connectors-resume",
         about: "Resume connectors.",
         grammar: connectors::lifecycle::RESUME.grammar(),
-        marks_failures: false,
         run: connectors::lifecycle::resume,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "stop"],
         tool: "kafka-connectors-stop",
         about: "Stop connectors.",
         grammar: connectors::lifecycle::STOP.grammar(),
-        marks_failures: false,
         run: connectors::lifecycle::stop,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "delete"],
         tool: "kafka-connectors-delete",
         about: "Delete connectors.",
         grammar: connectors::lifecycle::DELETE.grammar(),
-        marks_failures: false,
         run: connectors::lifecycle::delete,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "offsets"],
         tool: "kafka-connectors-offsets",
         about: "Show, alter or reset the offsets of a connector.",
         grammar: connectors::offsets::CONTROL.grammar(),
-        marks_failures: false,
         run: connectors::offsets::run,
     },
-    Command {
+    optional! {
+        feature: "connect",
         words: &["connectors", "snapshot"],
         tool: "kafka-connectors-snapshot",
         about: "Send the existing rows of captured tables.",
         grammar: connectors::snapshot::CONTROL.grammar(),
-        marks_failures: false,
         run: connectors::snapshot::run,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schema-registry", "start"],
         tool: "schema-registry-local-start",
         about: "Start a schema registry; no configuration is needed.",
         grammar: registry::START.grammar(),
-        marks_failures: false,
         run: registry::start,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schema-registry", "stop"],
         tool: "schema-registry-stop",
         about: "Stop the schema registries on this machine.",
         grammar: server::stop_workers::REGISTRIES.grammar(),
-        marks_failures: false,
         run: server::stop_workers::stop_registries,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schema-registry-start"],
         tool: "schema-registry-start",
         about: "Start a schema registry with a properties file.",
         grammar: registry::START_WITH_FILE.grammar(),
-        marks_failures: false,
         run: registry::start_with_file,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "list"],
         tool: "kafka-schemas-list",
         about: "List subjects, or the versions of one.",
         grammar: reading::LIST.grammar(),
-        marks_failures: false,
         run: reading::list,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "get"],
         tool: "kafka-schemas-get",
         about: "Print a schema.",
         grammar: reading::GET.grammar(),
-        marks_failures: false,
         run: reading::get,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "register"],
         tool: "kafka-schemas-register",
         about: "Register a schema.",
         grammar: evolution::REGISTER.grammar(),
-        marks_failures: false,
         run: evolution::register,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "check"],
         tool: "kafka-schemas-check",
         about: "Check whether a schema is compatible.",
         grammar: evolution::CHECK.grammar(),
-        marks_failures: false,
         run: evolution::check,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "diff"],
         tool: "kafka-schemas-diff",
         about: "Compare two versions of a schema.",
         grammar: evolution::DIFF.grammar(),
-        marks_failures: false,
         run: evolution::diff,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "export"],
         tool: "kafka-schemas-export",
         about: "Print all schemas and settings of a registry.",
         grammar: transfer::EXPORT.grammar(),
-        marks_failures: false,
         run: transfer::export,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["schemas", "import"],
         tool: "kafka-schemas-import",
         about: "Load an export into a registry, with its ids.",
         grammar: transfer::IMPORT.grammar(),
-        marks_failures: false,
         run: transfer::import,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["avro-console-producer"],
         tool: "kafka-avro-console-producer",
         about: "Write lines of JSON to a topic in Avro.",
         grammar: console_producer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: |call, out| console_producer::run_with_schemas(Format::Avro, call, out),
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["avro-console-consumer"],
         tool: "kafka-avro-console-consumer",
         about: "Print records in Avro as JSON.",
         grammar: console_consumer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: console_consumer::run_with_schemas,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["protobuf-console-producer"],
         tool: "kafka-protobuf-console-producer",
         about: "Write lines of JSON to a topic in Protobuf.",
         grammar: console_producer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: |call, out| console_producer::run_with_schemas(Format::Protobuf, call, out),
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["protobuf-console-consumer"],
         tool: "kafka-protobuf-console-consumer",
         about: "Print records in Protobuf as JSON.",
         grammar: console_consumer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: console_consumer::run_with_schemas,
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["json-schema-console-producer"],
         tool: "kafka-json-schema-console-producer",
         about: "Write lines of JSON to a topic in JSON Schema.",
         grammar: console_producer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: |call, out| console_producer::run_with_schemas(Format::Json, call, out),
     },
-    Command {
+    optional! {
+        feature: "schemas",
         words: &["json-schema-console-consumer"],
         tool: "kafka-json-schema-console-consumer",
         about: "Print records in JSON Schema as JSON.",
         grammar: console_consumer::SCHEMA_TOOL.grammar(),
-        marks_failures: false,
         run: console_consumer::run_with_schemas,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "start"],
         tool: "zookeeper-start",
         about: "Start a ZooKeeper server for other applications.",
         grammar: zookeeper::start::CONTROL.grammar(),
-        marks_failures: false,
         run: zookeeper::start::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "stop"],
         tool: "zookeeper-stop",
         about: "Stop the ZooKeeper servers on this machine.",
         grammar: zookeeper::stop::CONTROL.grammar(),
-        marks_failures: false,
         run: zookeeper::stop::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "export"],
         tool: "zookeeper-export",
         about: "Write a server's data as files of Apache ZooKeeper.",
         grammar: zookeeper::export::CONTROL.grammar(),
-        marks_failures: false,
         run: zookeeper::export::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "status"],
         tool: "zookeeper-status",
         about: "Show the ZooKeeper servers on this machine.",
         grammar: zookeeper::status::CONTROL.grammar(),
-        marks_failures: false,
         run: zookeeper::status::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "shell"],
-        tool: zookeeper_shell::KAFKA_TOOL,
+        tool: ZOOKEEPER_SHELL,
         about: "Read and change znodes, as zkCli.sh does.",
         grammar: zookeeper_shell::GRAMMAR,
-        marks_failures: false,
         run: zookeeper_shell::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["zookeeper", "server"],
         tool: "zkServer",
         about: "Control a ZooKeeper server as zkServer.sh does.",
         grammar: zookeeper::script::CONTROL.grammar(),
-        marks_failures: false,
         run: zookeeper::script::run,
     },
     Command {
@@ -720,28 +762,28 @@ pub(crate) const COMMANDS: &[Command] = &[
         marks_failures: false,
         run: verifiable_consumer::share::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["container", "run"],
         tool: "kafka-container-run",
         about: "Start the server that a container's variables describe.",
         grammar: container::run::CONTROL.grammar(),
-        marks_failures: false,
         run: container::run::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["container", "health"],
         tool: "kafka-container-health",
         about: "Check whether a container's server is ready.",
         grammar: container::health::CONTROL.grammar(),
-        marks_failures: false,
         run: container::health::run,
     },
-    Command {
+    optional! {
+        feature: "zookeeper",
         words: &["container", "configure"],
         tool: "kafka-container-configure",
         about: "Write a container's variables as a properties file.",
         grammar: container::configure::CONTROL.grammar(),
-        marks_failures: false,
         run: container::configure::run,
     },
     Command {
@@ -775,7 +817,7 @@ pub(crate) const PROGRAM: &str = "klamm";
 /// The command for the path that the program was called by, a link with the name of a tool.
 pub(crate) fn find_linked(called: &str) -> Option<&'static Command> {
     let name = match file_name(called) {
-        zookeeper_shell::APACHE_TOOL => zookeeper_shell::KAFKA_TOOL,
+        APACHE_ZOOKEEPER_SHELL => ZOOKEEPER_SHELL,
         name => name,
     };
     COMMANDS.iter().find(|command| command.tool == name)
@@ -795,4 +837,15 @@ pub(crate) fn find(arguments: &[String]) -> Option<(&'static Command, &[String])
         (words == command.words).then_some((command, rest))
     });
     found.max_by_key(|(command, _)| command.words.len())
+}
+
+#[cfg(all(test, feature = "zookeeper"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_zookeeper_shell_knows_the_names_by_which_it_is_called() {
+        assert_eq!(ZOOKEEPER_SHELL, zookeeper_shell::KAFKA_TOOL);
+        assert_eq!(APACHE_ZOOKEEPER_SHELL, zookeeper_shell::APACHE_TOOL);
+    }
 }

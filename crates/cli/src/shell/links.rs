@@ -13,7 +13,7 @@ use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
-use super::commands::COMMANDS;
+use super::commands::{APACHE_ZOOKEEPER_SHELL, COMMANDS};
 use super::other_tools::ZOOKEEPER_TOOLS;
 use super::run_class;
 use crate::process::Control;
@@ -66,7 +66,7 @@ fn tool_names(includes_zookeeper: bool) -> Vec<&'static str> {
     });
     let mut names = Vec::from_iter(commands.map(|command| command.tool).chain(ZOOKEEPER_TOOLS));
     names.push(run_class::TOOL);
-    names.extend(includes_zookeeper.then_some(zookeeper_shell::APACHE_TOOL));
+    names.extend(includes_zookeeper.then_some(APACHE_ZOOKEEPER_SHELL));
     names.sort_unstable();
     names
 }

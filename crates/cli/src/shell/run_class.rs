@@ -5,6 +5,8 @@
 
 use anyhow::{Context, Result, bail};
 
+use super::commands::APACHE_ZOOKEEPER_SHELL;
+
 pub(super) const TOOL: &str = "kafka-run-class";
 
 const USAGE: &str = "usage: kafka-run-class [-daemon] [-name NAME] [-loggc] CLASS [ARGUMENT]...";
@@ -50,7 +52,7 @@ const CLASSES: &[(&str, &str)] = &[
     ("VerifiableConsumer", "kafka-verifiable-consumer"),
     ("VerifiableProducer", "kafka-verifiable-producer"),
     ("VerifiableShareConsumer", "kafka-verifiable-share-consumer"),
-    ("ZooKeeperMain", zookeeper_shell::APACHE_TOOL),
+    ("ZooKeeperMain", APACHE_ZOOKEEPER_SHELL),
 ];
 /// Former options of any tool, with their successors.
 const RENAMED: [(&str, &str); 3] = [

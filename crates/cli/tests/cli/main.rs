@@ -20,6 +20,13 @@ mod json;
 mod log_replay;
 mod node;
 mod oauth;
+#[cfg(not(any(
+    feature = "connect",
+    feature = "console",
+    feature = "schemas",
+    feature = "zookeeper"
+)))]
+mod omitted;
 mod program;
 mod reassigning;
 mod released;

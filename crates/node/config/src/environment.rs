@@ -9,6 +9,13 @@
 use crate::keys::{base_name, broker_keys, names_elsewhere};
 use crate::security_files::is_image_variable;
 
+/// The container image reads this file if it exists, and applies the `KAFKA_` variables over it.
+pub const MOUNTED_FILE: &str = "/mnt/shared/config/server.properties";
+/// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
+pub const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
+/// The variable for `--add-scram`, with one argument per line.
+pub const INITIAL_SCRAM_USERS: &str = "KLAMM_INITIAL_SCRAM_USERS";
+
 /// The beginning of variables that are for a node and for nothing else.
 pub(super) const EXPLICIT_PREFIX: &str = "KAFKA_CFG_";
 

@@ -82,7 +82,9 @@ pub use dead_letters::{
 pub use describe::{ConfigEntry, ConfigSource, ConfigSynonym};
 pub use dynamic::{DynamicConfig, Scope, layers};
 pub use endpoint::{AdvertisedListener, HostPort};
-pub use environment::{decode_variable_name, is_service_link};
+pub use environment::{
+    CLUSTER_IDS, INITIAL_SCRAM_USERS, MOUNTED_FILE, decode_variable_name, is_service_link,
+};
 pub use error::{ConfigError, ConfigWarning};
 pub use key::{ConfigKey, DefaultValue, Kind, Reason, Support, UpdateMode, Valid};
 pub use keys::{broker_keys, client_metrics_keys, group_keys, topic_keys};

@@ -9,7 +9,7 @@ use security::jaas::{PLAIN_MODULE, SCRAM_MODULE};
 
 use super::environment::Environment;
 use super::node_settings::NodeSettings;
-use crate::INITIAL_SCRAM_USERS;
+use config::INITIAL_SCRAM_USERS;
 
 const MECHANISMS: &str = "sasl.enabled.mechanisms";
 const CONTROLLER_MECHANISM: &str = "sasl.mechanism.controller.protocol";

@@ -43,13 +43,6 @@ pub use confluent::COPY_SUFFIX;
 pub use console::ConsolePlan;
 pub use node::NodePlan;
 
-/// The image reads this file if it exists, and applies the `KAFKA_` variables over it.
-pub const MOUNTED_FILE: &str = "/mnt/shared/config/server.properties";
-/// Environment variables for the id of a new cluster, of Apache Kafka's image and of others.
-pub const CLUSTER_IDS: [&str; 3] = ["CLUSTER_ID", "KAFKA_CLUSTER_ID", "KAFKA_KRAFT_CLUSTER_ID"];
-/// The variable for `--add-scram`, with one argument per line.
-pub const INITIAL_SCRAM_USERS: &str = "KLAMM_INITIAL_SCRAM_USERS";
-
 pub struct Plan {
     pub server: Server,
     /// The environment as the server is to see it.

@@ -7,8 +7,8 @@ use anyhow::{Context, Result, bail, ensure};
 use config::{Base, ConfigWarning, Settings, Sources};
 
 use super::environment::{Environment, mentions_security};
-use crate::MOUNTED_FILE;
 use crate::machine::Machine;
+use config::MOUNTED_FILE;
 
 const PREFIXES: [&str; 2] = ["KAFKA_CFG_", "KAFKA_"];
 /// Keys for clients in the same container. Kafka's broker does not read them.

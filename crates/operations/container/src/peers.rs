@@ -10,8 +10,8 @@ use config::HostPort;
 
 use super::environment::{Environment, mentions_security};
 use super::node_settings::NodeSettings;
-use crate::CLUSTER_IDS;
 use crate::discovery::{AUTO_JOIN, Discovery, INTERNAL_TOPICS, TIMEOUT_VARIABLE};
+use config::CLUSTER_IDS;
 
 const CONTROLLER: &str = "CONTROLLER";
 const ANONYMOUS_VOTERS: &str = "klamm.quorum.anonymous.voters";

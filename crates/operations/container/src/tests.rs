@@ -335,7 +335,7 @@ fn variables_that_apache_ignored_neither_delete_data_nor_grant_access() {
         check(&format!("{variables} KAFKA_{setting}"), "role=node");
         check_with(&variables, &[(MOUNT_TABLE, &bitnami)], "role=node");
     }
-    let file = [(MOUNTED_FILE, "")];
+    let file = [(config::MOUNTED_FILE, "")];
     check_with("KAFKA_CFG_LOG_RETENTION_MS=1", &file, "rename it to KAFKA_LOG_RETENTION_MS");
     check(&format!("{roles} KAFKA_CFG_LOG_RETENTION_CHECK_INTERVAL_MS=5"), "check.interval.ms=5\n");
 }

@@ -5,7 +5,8 @@ use std::time::{Duration, Instant};
 use std::{env, io, thread};
 
 use anyhow::{Context, Result, bail};
-use connect::{DEFAULT_URL, Method, RestClient, RestRequest, StatusCode, path_segment};
+use connect::DEFAULT_URL;
+use rest::{Method, RestClient, RestRequest, StatusCode, path_segment};
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::{OptionSpec, Values};

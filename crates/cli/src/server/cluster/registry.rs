@@ -24,7 +24,11 @@ const LOCAL_URL: &str = "http://127.0.0.1:";
 /// The port of the registry, if the options ask for one.
 pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     let port = values.number(REGISTRY_PORT.long).map_err(anyhow::Error::msg)?;
-    Ok(port.or_else(|| values.has(REGISTRY.long).then_some(8081)))
+    let port = port.or_else(|| values.has(REGISTRY.long).then_some(8081));
+    if port.is_some() && cfg!(not(feature = "schemas")) {
+        return Err(crate::omitted::error("--schema-registry", "schemas"));
+    }
+    Ok(port)
 }
 
 /// Writes the registry's URL into the files of the brokers, unless they name another host.

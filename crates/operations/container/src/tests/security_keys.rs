@@ -15,8 +15,8 @@ use security::java_options::ALLOWED_URLS;
 use security::sasl::oauth::VALIDATOR_HANDLERS;
 
 use super::Files;
-use crate::MOUNTED_FILE;
 use crate::{Plan, Server};
+use config::MOUNTED_FILE;
 
 /// The prefixes of the security keys that a listener can override.
 const OF_LISTENER: [&str; 4] = ["ssl.", "sasl.", "connections.max.reauth.", "principal."];

@@ -10,14 +10,12 @@ use std::io::{self, Write};
 
 use anyhow::{Error, Result, bail};
 use client::{ConsumerRecord, Header, Properties, TimestampType};
-use schema::Part;
 use terminal::Style;
 
 use super::coordinated::Coordinated;
 use super::deserializer::Deserializer;
 use super::json;
-use super::schemas::{self, Schemas};
-use crate::schemas::format_of;
+use crate::schemas::{self, Decoder, format_of};
 
 /// A formatter with its properties.
 #[derive(Debug)]
@@ -47,7 +45,7 @@ pub(super) struct Columns {
     key: Option<Deserializer>,
     value: Option<Deserializer>,
     headers: Option<Deserializer>,
-    schemas: Schemas,
+    schemas: Decoder,
 }
 
 impl Formatter {
@@ -168,7 +166,7 @@ impl Columns {
         let bytes =
             |name, default: &str| properties.get(name).unwrap_or(default).as_bytes().to_vec();
         let (is_key, is_value) = (is_on("print.key", false), is_on("print.value", true));
-        let printed = [Part::Key, Part::Value].into_iter().filter(|it| it.choose(is_key, is_value));
+        let has_schema = |part| schemas::has_schema(properties, part, uses_registry);
         Ok(Self {
             is_timestamp: is_on("print.timestamp", false),
             is_partition: is_on("print.partition", false),
@@ -185,18 +183,22 @@ impl Columns {
             key: deserializer(properties, "key.deserializer"),
             value: deserializer(properties, "value.deserializer"),
             headers: deserializer(properties, "headers.deserializer"),
-            schemas: Schemas::configure(properties, printed, uses_registry)?,
+            schemas: Decoder::configure(
+                properties,
+                is_key && has_schema("key"),
+                is_value && has_schema("value"),
+            )?,
         })
     }
 
-    /// A failure of the registry stays a [`schema::Error`], because it is not the record's fault.
+    /// A failure of the registry keeps its type, because it is not the record's fault.
     fn decoded<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
-        self.schemas.decode(record).map_err(|error| match error.kind() {
-            schema::ErrorKind::Data => {
-                let (partition, offset) = (record.topic_partition(), record.offset);
-                unreadable(&format!("offset {offset} of {partition}: {error}"))
+        self.schemas.decode(record).map_err(|error| {
+            if schemas::is_registry_failure(&error) {
+                return error;
             }
-            _ => error.into(),
+            let (partition, offset) = (record.topic_partition(), record.offset);
+            unreadable(&format!("offset {offset} of {partition}: {error}"))
         })
     }
 

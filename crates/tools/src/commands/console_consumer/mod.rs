@@ -14,7 +14,6 @@ mod deserializer;
 mod formatter;
 mod json;
 mod options;
-mod schemas;
 pub mod share;
 mod source;
 
@@ -24,7 +23,6 @@ use std::time::Duration;
 
 use anyhow::{Context, Error, Result};
 use client::ConsumerRecord;
-use schema::Format;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals, StopSignal};
@@ -35,7 +33,7 @@ use self::formatter::Formatter;
 use self::source::Records;
 use crate::cluster;
 use crate::commands::print_version;
-use crate::schemas::class_of;
+use crate::schemas::{Format, class_of, is_registry_failure};
 use crate::system::Random;
 
 pub use options::{SCHEMA_TOOL, TOOL};
@@ -233,7 +231,7 @@ impl<'a> Printing<'a> {
             };
             let end = match shown {
                 Ok(()) => None,
-                Err(error) if error.is::<schema::Error>() => Some(End::Registry(error)),
+                Err(error) if is_registry_failure(&error) => Some(End::Registry(error)),
                 Err(error) if self.is_error_skipped => {
                     let what = "Error processing message, skipping this message:";
                     cluster::log_error(what, &error.to_string());

@@ -8,14 +8,12 @@
 
 use anyhow::Result;
 use client::Properties;
-use schema::Format;
 use terminal::arguments::Values;
 
 use super::line_reader::LineFormat;
 use super::options::{SCHEMA_TOOL, TOOL};
-use super::schemas::GivenSchema;
 use crate::cluster;
-use crate::schemas::format_of;
+use crate::schemas::{Format, GivenSchema, format_of};
 
 #[derive(Debug)]
 pub(super) struct Arguments {

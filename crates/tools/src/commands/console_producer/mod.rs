@@ -12,7 +12,6 @@ mod arguments;
 mod input;
 mod line_reader;
 mod options;
-mod schemas;
 mod sending;
 
 use std::io::{self, IsTerminal};
@@ -20,7 +19,6 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
-use schema::Format;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
@@ -29,10 +27,10 @@ use tokio::time::timeout;
 use self::arguments::Arguments;
 use self::input::{Lines, Next};
 use self::line_reader::LineFormat;
-use self::schemas::Encoder;
 use self::sending::{OnArrival, Sending};
 use crate::cluster;
 use crate::commands::print_version;
+use crate::schemas::{Encoder, Format};
 
 pub use options::{SCHEMA_TOOL, TOOL};
 

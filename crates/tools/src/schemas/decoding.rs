@@ -3,37 +3,34 @@
 
 use std::borrow::Cow;
 
-use anyhow::Result;
+use anyhow::{Error, Result};
 use client::{ConsumerRecord, Properties};
 use schema::{ErrorKind, Notation, Part, Registry};
 
-use crate::schemas::settings;
+use super::settings::settings;
 
-/// The package of Confluent's deserializers.
-const PACKAGE: &str = "io.confluent.kafka.serializers.";
-
-#[derive(Debug, Default)]
-pub(super) struct Schemas {
+#[derive(Debug)]
+pub(crate) struct Decoder {
     parts: Vec<(Part, Registry)>,
     /// Set if the id follows each key and value.
     id_separator: Option<String>,
 }
 
-pub(super) fn is_deserializer(class: &str) -> bool {
-    class.starts_with(PACKAGE) && class.ends_with("Deserializer")
+/// Whether an error of [`Decoder::decode`] is the registry's fault, and not the record's.
+pub(crate) fn is_registry_failure(error: &Error) -> bool {
+    error.downcast_ref::<schema::Error>().is_some_and(|error| error.kind() != ErrorKind::Data)
 }
 
-impl Schemas {
-    /// Decodes the printed parts that have a deserializer of Confluent, and with `is_default` those
-    /// that have none.
-    pub(super) fn configure(
+impl Decoder {
+    /// Returns a decoder of the keys, the values, both or neither.
+    pub(crate) fn configure(
         properties: &Properties,
-        printed: impl Iterator<Item = Part>,
-        is_default: bool,
+        has_key: bool,
+        has_value: bool,
     ) -> Result<Self> {
         let mut parts = Vec::new();
-        for part in printed {
-            if properties.get(&format!("{part}.deserializer")).map_or(is_default, is_deserializer) {
+        for part in [Part::Key, Part::Value] {
+            if part.choose(has_key, has_value) {
                 let settings = settings(properties, &format!("{part}.deserializer."));
                 parts.push((part, Registry::new(settings.iter())?));
             }
@@ -44,10 +41,7 @@ impl Schemas {
     }
 
     /// Blocks while it fetches a schema.
-    pub(super) fn decode<'a>(
-        &self,
-        record: &'a ConsumerRecord,
-    ) -> schema::Result<Cow<'a, ConsumerRecord>> {
+    pub(crate) fn decode<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
         let mut decoded = Cow::Borrowed(record);
         for (part, registry) in &self.parts {
             let Some(bytes) = part.choose(&record.key, &record.value) else { continue };

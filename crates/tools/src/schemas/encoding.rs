@@ -5,13 +5,13 @@ use client::{Properties, Record};
 use schema::{Definition, Dynamic, Format, Part, Reference, Registry};
 use security::text_file::to_utf8;
 
-use crate::schemas::settings;
+use super::settings::settings;
 
 const STRING_SERIALIZER: &str = "org.apache.kafka.common.serialization.StringSerializer";
 
 /// The schema of keys or values, as the properties give it.
 #[derive(Debug)]
-pub(super) struct GivenSchema {
+pub(crate) struct GivenSchema {
     part: Part,
     format: Format,
     registry: Registry,
@@ -22,7 +22,7 @@ pub(super) struct GivenSchema {
     message: Option<String>,
 }
 
-pub(super) struct Encoder {
+pub(crate) struct Encoder {
     part: Part,
     registry: Registry,
     definition: Option<Definition>,
@@ -30,11 +30,16 @@ pub(super) struct Encoder {
 
 impl GivenSchema {
     /// The schemas of the values, and of the keys if lines have one that is not plain text.
-    pub(super) fn read_all(
-        format: Format,
+    pub(crate) fn read_all(
+        format: super::Format,
         properties: &Properties,
         has_key: bool,
     ) -> Result<Vec<Self>> {
+        let format = match format {
+            super::Format::Avro => Format::Avro,
+            super::Format::Json => Format::Json,
+            super::Format::Protobuf => Format::Protobuf,
+        };
         let serializer = properties.get("key.serializer");
         ensure!(
             serializer.is_none_or(|class| class == STRING_SERIALIZER),
@@ -92,7 +97,7 @@ impl GivenSchema {
     }
 
     /// Parses the schema. Nothing is registered before the first record.
-    pub(super) async fn into_encoder(self) -> Result<Encoder> {
+    pub(crate) async fn into_encoder(self) -> Result<Encoder> {
         let Self { part, format, registry, text, references, message } = self;
         let mut definition = None;
         if let Some(text) = text {
@@ -109,7 +114,7 @@ impl GivenSchema {
 
 impl Encoder {
     /// Null stays null. `number` is that of the record's line.
-    pub(super) async fn encode(&self, record: &mut Record, number: u64) -> Result<()> {
+    pub(crate) async fn encode(&self, record: &mut Record, number: u64) -> Result<()> {
         let Some(text) = self.part.choose(&record.key, &record.value) else { return Ok(()) };
         let context = || format!("encode the {} of line {number}", self.part);
         let json = str::from_utf8(text).with_context(context)?.to_owned();

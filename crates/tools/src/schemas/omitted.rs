@@ -1,0 +1,49 @@
+//! The replacements of `decoding` and `encoding` in a build without the feature `schemas`.
+
+use std::borrow::Cow;
+
+use anyhow::{Error, Result, bail, ensure};
+use client::{ConsumerRecord, Properties, Record};
+
+use super::Format;
+
+const REFUSAL: &str = "records with schemas need the feature `schemas`, which this build omits";
+
+#[derive(Debug)]
+pub(crate) struct Decoder;
+
+#[derive(Debug)]
+pub(crate) enum GivenSchema {}
+
+pub(crate) enum Encoder {}
+
+pub(crate) fn is_registry_failure(_: &Error) -> bool {
+    false
+}
+
+impl Decoder {
+    pub(crate) fn configure(_: &Properties, has_key: bool, has_value: bool) -> Result<Self> {
+        ensure!(!has_key && !has_value, REFUSAL);
+        Ok(Self)
+    }
+
+    pub(crate) fn decode<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
+        Ok(Cow::Borrowed(record))
+    }
+}
+
+impl GivenSchema {
+    pub(crate) fn read_all(_: Format, _: &Properties, _has_key: bool) -> Result<Vec<Self>> {
+        bail!(REFUSAL)
+    }
+
+    pub(crate) async fn into_encoder(self) -> Result<Encoder> {
+        match self {}
+    }
+}
+
+impl Encoder {
+    pub(crate) async fn encode(&self, _: &mut Record, _number: u64) -> Result<()> {
+        match *self {}
+    }
+}
