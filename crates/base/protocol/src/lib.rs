@@ -18,6 +18,7 @@
 pub mod address;
 pub mod api_key;
 mod backoff;
+mod collect;
 pub mod compression;
 pub mod dead_letters;
 pub mod error_code;
@@ -42,6 +43,8 @@ pub mod wire;
 
 pub use api_key::ApiKey;
 pub use backoff::Backoff;
+#[doc(hidden)]
+pub use collect::Collect;
 pub use error_code::ErrorCode;
 pub use java::{number as java_number, properties};
 pub use uuid::Uuid;
