@@ -5,6 +5,7 @@ use std::ops::Range;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use protocol::Collect;
 use protocol::sync::lock;
 
 use crate::{Listed, Listing, Store, StoreError, StoreFuture, Upload};
@@ -97,7 +98,7 @@ impl Store for MemoryStore {
             let prefix = folder + "/";
             let objects = state.objects.iter().filter(|(key, _)| key.starts_with(&prefix));
             let listed = |object: &[u8]| Listed { size: object.len() as u64, age_ms: state.age_ms };
-            Ok(objects.map(|(key, object)| (key.clone(), listed(object))).collect())
+            Ok(objects.map(|(key, object)| (key.clone(), listed(object))).collect_map())
         })
     }
 }

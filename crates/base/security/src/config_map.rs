@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::ops::{Deref, DerefMut};
 
+use protocol::Collect;
+
 /// Keys and their values as text. It has no `Display`, and `Debug` shows only the keys.
 #[derive(Clone, Default, PartialEq, Eq)]
 pub struct ConfigMap(BTreeMap<String, String>);
@@ -27,7 +29,7 @@ impl ConfigMap {
 
 impl<K: Into<String>, V: Into<String>> FromIterator<(K, V)> for ConfigMap {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
-        Self(entries.into_iter().map(|(key, value)| (key.into(), value.into())).collect())
+        Self(entries.into_iter().map(|(key, value)| (key.into(), value.into())).collect_map())
     }
 }
 

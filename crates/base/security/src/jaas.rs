@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::iter::Peekable;
 use std::str::Chars;
 
+use protocol::Collect;
 use thiserror::Error;
 
 use crate::Secret;
@@ -98,7 +99,7 @@ impl LoginContext {
         let options = modules.flat_map(|module| &module.options);
         options
             .filter_map(|(key, value)| Some((key.strip_prefix("user_")?.to_owned(), value.clone())))
-            .collect()
+            .collect_map()
     }
 
     /// The options of the first module for OAUTHBEARER.

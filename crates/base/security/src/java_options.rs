@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use protocol::Collect;
+
 use crate::{Secret, SettingError};
 
 /// The environment variable with the options.
@@ -47,7 +49,7 @@ impl JavaOptions {
             let (name, value) = option.trim_matches(quotes).strip_prefix("-D")?.split_once('=')?;
             Some((name.to_owned(), Secret::new(value.trim_matches(quotes))))
         });
-        Self(properties.collect())
+        Self(properties.collect_map())
     }
 
     pub fn get(&self, name: &str) -> Option<&str> {

@@ -3,9 +3,9 @@
 
 use std::collections::BTreeMap;
 
-use protocol::Uuid;
 use protocol::generated::control::VotersRecord;
 use protocol::generated::control::voters_record;
+use protocol::{Collect, Uuid};
 
 /// `kraft.version`, the version of the quorum's protocol.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -85,7 +85,7 @@ impl VoterSet {
     /// The set of these voters; the later one of two with the same id counts.
     pub fn new(voters: impl IntoIterator<Item = Voter>) -> Self {
         let voters = voters.into_iter().map(|voter| (voter.key.id, voter));
-        Self { voters: voters.collect() }
+        Self { voters: voters.collect_map() }
     }
 
     pub fn from_record(record: VotersRecord) -> Self {

@@ -9,6 +9,8 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use protocol::Collect;
+
 use crate::authorizer::POLICY_KEYS;
 use crate::dynamic::DynamicConfig;
 use crate::group::default_group_value;
@@ -100,7 +102,7 @@ impl DynamicConfig {
                 let entry = self.broker_entry(key.name, value.map(|value| value.to_string()));
                 (key.name, entry)
             })
-            .collect();
+            .collect_map();
         // Also the dynamic keys that are not in force, so that tools can delete them.
         for (name, text) in effective.all().chain(self.of_broker.all()).chain(self.of_cluster.all())
         {
@@ -314,5 +316,5 @@ fn collect<'a>(
     own: impl IntoIterator<Item = (&'a String, &'a String)>,
 ) -> BTreeMap<&'a str, &'a str> {
     let pairs = own.into_iter();
-    pairs.map(|(name, text)| (&**name, &**text)).collect()
+    pairs.map(|(name, text)| (&**name, &**text)).collect_map()
 }

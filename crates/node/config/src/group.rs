@@ -5,6 +5,8 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
+use protocol::Collect;
+
 use crate::dead_letters::DEAD_LETTER_TOPIC;
 use crate::error::ConfigError;
 use crate::key::ConfigKey;
@@ -138,7 +140,7 @@ pub(super) fn check_group(
     let mut values: BTreeMap<&str, Value> = group_keys()
         .iter()
         .filter_map(|key| Some((key.name, default_group_value(settings, key)?)))
-        .collect();
+        .collect_map();
     for (name, text) in own {
         let Some(key) = group_key(name) else {
             return Err(ConfigError::Conflict(format!("Unknown group config name: {name}")));

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 use std::net::IpAddr;
 
+use protocol::Collect;
 use security::SecurityProtocol;
 
 use crate::endpoint::{is_secured_protocol, split_address};
@@ -85,7 +86,7 @@ impl ListenersConfig {
         }
         let served = config.listeners.iter().map(|listener| &listener.name);
         let used = served.chain(config.controller_names.first());
-        config.protocols = used.map(|name| (name.clone(), protocols[name])).collect();
+        config.protocols = used.map(|name| (name.clone(), protocols[name])).collect_map();
         Ok(config)
     }
 

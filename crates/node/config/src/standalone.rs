@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crate::endpoint::is_secured_protocol;
 use crate::error::ConfigWarning;
+use protocol::Collect;
 use protocol::address::split_host_port;
 
 type Given = BTreeMap<String, String>;
@@ -230,7 +231,7 @@ fn ports(listeners: &str) -> BTreeMap<String, u16> {
         let (name, address) = text.trim().split_once("://")?;
         Some((name.to_uppercase(), split_host_port(address).1?.parse().ok()?))
     });
-    ports.collect()
+    ports.collect_map()
 }
 
 /// Whether a protocol map says something of a listener.

@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
 use protocol::ids::BrokerId;
 
 /// The throttled partitions of a topic on one broker.
@@ -25,7 +26,7 @@ impl ThrottledReplicas {
             let is_here = id.parse() == Ok(broker.0);
             partition.parse().ok().filter(|_| is_here)
         });
-        Self::Partitions(here.collect())
+        Self::Partitions(here.collect_set())
     }
 
     /// Whether this partition is among them.

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::compression::{Codec, Compression};
 use storage::config::{LogConfig, TierConfig};
 
@@ -156,7 +157,7 @@ impl TopicValues {
             let value = default_topic_value(settings, key)?;
             Some((key.name, value))
         });
-        Self(values.collect())
+        Self(values.collect_map())
     }
 
     fn integer(&self, name: &str) -> i64 {

@@ -11,6 +11,7 @@ use config::{
     topic_warnings,
 };
 use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
+use protocol::Collect;
 use protocol::sync::lock;
 use protocol::topic::TopicName;
 use protocol::topic_names::{REMOTE_LOG_METADATA, is_internal};
@@ -91,7 +92,7 @@ impl EffectiveConfig {
         let (rejections, others): (Vec<_>, Vec<_>) =
             change(&mut next).into_iter().partition(is_rejection);
         *self.current.write().unwrap_or_else(PoisonError::into_inner) = Arc::new(next);
-        unapplied.replace(rejections.iter().map(ToString::to_string).collect());
+        unapplied.replace(rejections.iter().map(ToString::to_string).collect_set());
         others
     }
 }

@@ -19,8 +19,8 @@ use net::peer::{ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::server::HANDSHAKE_TIMEOUT;
 use net::transport::{Address, Transport};
-use protocol::Backoff;
 use protocol::generated::metadata::register_broker_record::BrokerEndpoint;
+use protocol::{Backoff, Collect};
 use security::SecurityProtocol;
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
@@ -103,7 +103,7 @@ impl BrokerWatch {
     ) -> BTreeMap<i32, (BrokerSession, &'a BrokerEndpoint)> {
         let brokers = state.image().cluster().alive_brokers();
         let others = brokers.filter(|broker| broker.id != self.node_id);
-        others.filter_map(|it| Some((it.id, (session_of(it), self.endpoint_of(it)?)))).collect()
+        others.filter_map(|it| Some((it.id, (session_of(it), self.endpoint_of(it)?)))).collect_map()
     }
 
     /// A dedicated controller need not know the name of the listener if the broker has only one.

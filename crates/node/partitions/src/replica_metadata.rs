@@ -9,7 +9,7 @@ use metadata::image::{
 };
 use protocol::generated::assign_replicas_to_dirs_request::{EpochStart, LogReport};
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, Offset, PartitionEpoch};
-use protocol::{Uuid, mutant};
+use protocol::{Collect, Uuid, mutant};
 use replica::{
     BrokerState, Brokers, Leadership, PartitionAssignment, RegisteredDirectory, ReplicaRegistration,
 };
@@ -52,7 +52,7 @@ pub fn topic_of_log<'a>(
 
 /// The assignment that a registration gives to the replicas of its partition.
 pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignment {
-    let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect();
+    let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect_set();
     PartitionAssignment {
         leader: (registration.leader != NO_LEADER).then_some(BrokerId(registration.leader)),
         leader_epoch: LeaderEpoch(registration.leader_epoch),

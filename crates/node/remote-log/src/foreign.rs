@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Mutex;
 
 use objects::Listing;
-use protocol::Uuid;
 use protocol::sync::lock;
+use protocol::{Collect, Uuid};
 use tier::{Layout, PartitionName, foreign_segment};
 use tracing::warn;
 
@@ -121,7 +121,7 @@ impl RemoteLog {
         let state = self.topic.read();
         state.loaded_index(name.topic_id, name.partition).ok_or(TierError::Interrupted)?;
         let partition = state.metadata.get(name.topic_id, name.partition);
-        Ok(partition.iter().flat_map(|it| it.segments()).map(|segment| segment.id).collect())
+        Ok(partition.iter().flat_map(|it| it.segments()).map(|segment| segment.id).collect_set())
     }
 
     fn inspection_ms(&self) -> u64 {

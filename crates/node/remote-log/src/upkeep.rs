@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tier::{Limits, Lineage, LocalLog, LocalSegment};
 use tokio::task::JoinSet;
 
@@ -54,7 +54,7 @@ impl TieredPartition {
 impl FirstSeen {
     /// Replaces the ids, and keeps the times of those that were there before.
     pub(super) fn update(&mut self, ids: impl Iterator<Item = Uuid>, now_ms: u64) {
-        self.0 = ids.map(|id| (id, self.0.get(&id).copied().unwrap_or(now_ms))).collect();
+        self.0 = ids.map(|id| (id, self.0.get(&id).copied().unwrap_or(now_ms))).collect_map();
     }
 
     pub(super) fn age_ms(&self, id: Uuid, now_ms: u64) -> u64 {

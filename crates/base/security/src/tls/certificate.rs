@@ -7,6 +7,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use aws_lc_rs::digest::{SHA256, SHA384, SHA512, digest};
+use protocol::Collect;
 use rustls_pki_types::{
     CertificateDer, SignatureVerificationAlgorithm, SubjectPublicKeyInfoDer, alg_id,
 };
@@ -176,7 +177,7 @@ impl Extensions {
     /// Returns none if an extension occurs twice, or a restricting one is malformed.
     fn parse(certificate: &X509Certificate<'_>, names: &[GeneralName<'_>]) -> Option<Self> {
         certificate.extensions_map().ok()?;
-        let alternative_names = names.iter().map(name_text).collect();
+        let alternative_names = names.iter().map(name_text).collect_set();
         let mut found = Self { alternative_names, ..Self::default() };
         if let Some(constraints) = certificate.basic_constraints().ok()? {
             found.is_ca = constraints.value.ca;

@@ -3,6 +3,8 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
+
 const ANY_POLICY: &str = "2.5.29.32.0";
 
 /// The policy extensions of one certificate. A delay is the number of certificates below this one
@@ -25,7 +27,7 @@ pub(super) fn are_satisfied(path: &[&Policies]) -> bool {
         let above = &path[index + 1..];
         let ids = own.ids.iter().map(String::as_str);
         let mut next: BTreeSet<&str> =
-            ids.clone().filter(|id| *id != ANY_POLICY && allows(&valid, id)).collect();
+            ids.clone().filter(|id| *id != ANY_POLICY && allows(&valid, id)).collect_set();
         if ids.clone().any(|id| id == ANY_POLICY) && !applies(above, |it| it.no_any_policy_delay) {
             next.append(&mut valid);
         }

@@ -7,8 +7,8 @@
 
 use std::cmp::Ordering;
 
-use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::{Collect, ErrorCode};
 
 use super::{Raft, voters_in_force};
 use crate::context::{Context, LogView};
@@ -118,7 +118,7 @@ impl Raft {
 
     /// Stays in the epoch, without leading it, until the others have had time to elect another.
     pub(super) fn resign_as(&mut self, successors: Vec<ReplicaKey>, now_ms: u64) {
-        let untold = self.others().map(|voter| voter.key.id).collect();
+        let untold = self.others().map(|voter| voter.key.id).collect_set();
         let deadline_ms = self.election_deadline_ms(now_ms);
         self.role = RoleState::Resigned { successors, untold, deadline_ms };
     }

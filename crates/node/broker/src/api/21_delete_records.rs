@@ -21,13 +21,13 @@ use metadata::image::MetadataImage;
 use metadata::topic_names;
 use net::server::Handled;
 use partitions::{Ack, LocalPartition};
-use protocol::ErrorCode;
 use protocol::generated::delete_records_response::{
     DeleteRecordsPartitionResult, DeleteRecordsTopicResult,
 };
 use protocol::generated::{DeleteRecordsRequest, DeleteRecordsResponse};
 use protocol::ids::Offset;
 use protocol::topic_names::REMOTE_LOG_METADATA;
+use protocol::{Collect, ErrorCode};
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -98,7 +98,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
 fn directories_of(outcomes: &Outcomes) -> BTreeMap<PathBuf, Arc<LogDirectory>> {
     let deletions = outcomes.values().flat_map(BTreeMap::values).flatten();
     let directories = deletions.map(|deletion| deletion.partition.log_directory());
-    directories.map(|directory| (directory.path().to_owned(), directory)).collect()
+    directories.map(|directory| (directory.path().to_owned(), directory)).collect_map()
 }
 
 /// Deletes here; followers learn of it from their fetches.

@@ -17,7 +17,6 @@ use context::authorisation::{Operation, Resource};
 use coordinator::TopicName;
 use coordinator::transactions::{Producer, TransactionOperation, TransactionPartition};
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
@@ -25,6 +24,7 @@ use protocol::generated::add_partitions_to_txn_response::{
     AddPartitionsToTxnPartitionResult, AddPartitionsToTxnResult, AddPartitionsToTxnTopicResult,
 };
 use protocol::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
+use protocol::{Collect, ErrorCode};
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
@@ -133,7 +133,7 @@ fn join(
             if is_of_client { (OLD_CLIENTS, TIMEOUT_MS) } else { (NEW_CLIENTS, BATCH_TIMEOUT_MS) };
         let partitions = each(&mut outcomes)
             .map(|(topic, partition, _)| TransactionPartition { topic: topic.clone(), partition })
-            .collect();
+            .collect_set();
         let operation =
             TransactionOperation::AddPartitions { producer, partitions, client_version };
         Coming::Added(Box::pin(ask_within(broker, id, operation, max_wait_ms)))

@@ -24,12 +24,12 @@ use context::findings;
 use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::describe_configs_response::{
     DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
 };
 use protocol::generated::{DescribeConfigsRequest, DescribeConfigsResponse};
+use protocol::{Collect, ErrorCode};
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -228,7 +228,7 @@ fn result<'a>(
         ..DescribeConfigsResult::default()
     };
     let keys = asked.configuration_keys.iter().flatten();
-    let keys: BTreeSet<&str> = keys.map(|key| &**key).collect();
+    let keys: BTreeSet<&str> = keys.map(|key| &**key).collect_set();
     // No keys and an empty list of keys both mean all.
     let is_asked = |name: &str| keys.is_empty() || keys.contains(name);
     match described {

@@ -8,12 +8,12 @@ use crate::api::{Call, Unanswerable};
 use crate::node_context::NodeContext;
 use context::authorisation::{Operation, Resource};
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::describe_delegation_token_response::{
     DescribedDelegationToken, DescribedDelegationTokenRenewer,
 };
 use protocol::generated::metadata::DelegationTokenRecord;
 use protocol::generated::{DescribeDelegationTokenRequest, DescribeDelegationTokenResponse};
+use protocol::{Collect, ErrorCode};
 use security::sasl::delegation::DelegationTokenConfig;
 use std::borrow::Cow;
 use std::collections::BTreeSet;
@@ -35,7 +35,7 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
         return respond(ErrorCode::DELEGATION_TOKEN_AUTH_DISABLED, Vec::new());
     };
     let owners: Option<BTreeSet<String>> = request.owners.as_ref().map(|owners| {
-        owners.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name)).collect()
+        owners.iter().map(|it| format!("{}:{}", it.principal_type, it.principal_name)).collect_set()
     });
     let client = context.connection.principal.to_string();
     let may =

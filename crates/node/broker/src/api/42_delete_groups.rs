@@ -3,15 +3,15 @@
 //! A group that is named several times is deleted and answered once. The state of a share
 //! group is deleted first.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use coordinator::GroupId;
 use net::request_context::RequestContext;
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::delete_groups_response::DeletableGroupResult;
 use protocol::generated::{DeleteGroupsRequest, DeleteGroupsResponse};
+use protocol::{Collect, ErrorCode};
 use tokio::sync::oneshot::error::RecvError;
 
 use super::coordinated::{ask, later};
@@ -25,7 +25,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let throttle_time_ms = call.throttle_time_ms();
     let mut results = Vec::new();
     let mut by_partition = BTreeMap::<i32, Vec<_>>::new();
-    for group_id in request.groups_names.into_iter().collect::<BTreeSet<_>>() {
+    for group_id in request.groups_names.into_iter().collect_set() {
         if broker.authorise(&call.context, Operation::Delete, Resource::Group(&group_id)) {
             let partition = broker.groups.partition_for(&group_id);
             by_partition.entry(partition).or_default().push(group_id);

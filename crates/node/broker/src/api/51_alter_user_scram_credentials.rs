@@ -7,9 +7,9 @@ use super::forwarding::forward;
 use crate::api::{Call, Unanswerable};
 use crate::node_context::NodeContext;
 use net::server::Handled;
+use protocol::Collect;
 use protocol::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use protocol::generated::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
@@ -17,7 +17,7 @@ pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled
     forward(&node, &call, |error_code| {
         let deletions = request.deletions.iter().map(|deletion| &deletion.name);
         let upsertions = request.upsertions.iter().map(|upsertion| &upsertion.name);
-        let users: BTreeSet<_> = deletions.chain(upsertions).collect();
+        let users = deletions.chain(upsertions).collect_set();
         let users = users.into_iter();
         let refused = users.map(|user| AlterUserScramCredentialsResult {
             user: user.clone(),

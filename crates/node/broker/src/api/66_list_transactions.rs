@@ -12,10 +12,10 @@ use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
 use coordinator::transactions::{TransactionFilter, TransactionState, TransactionalIdPattern};
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::list_transactions_response::TransactionState as Listed;
 use protocol::generated::{ListTransactionsRequest, ListTransactionsResponse};
 use protocol::ids::ProducerId;
+use protocol::{Collect, ErrorCode};
 use std::sync::Arc;
 
 /// States that Kafka knows as well, and that no transaction is ever seen in.
@@ -39,9 +39,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let unknown = others.into_iter().filter(|name| !PASSING_STATES.contains(&&***name));
     let unknown_state_filters: Vec<_> = unknown.map(|name| name.to_string().into()).collect();
     let filter = Arc::new(TransactionFilter {
-        states: (!request.state_filters.is_empty())
-            .then(|| known.into_iter().filter_map(|name| TransactionState::named(name)).collect()),
-        producer_ids: request.producer_id_filters.iter().copied().map(ProducerId).collect(),
+        states: (!request.state_filters.is_empty()).then(|| {
+            known.into_iter().filter_map(|name| TransactionState::named(name)).collect_set()
+        }),
+        producer_ids: request.producer_id_filters.iter().copied().map(ProducerId).collect_set(),
         duration_ms: request.duration_filter,
     });
     let now_ms = broker.environment.clock.now().wall_ms;

@@ -21,12 +21,12 @@ use metadata::controller::check_topic_name;
 use metadata::image::{MetadataImage, PartitionRegistration, TopicImage};
 use metadata::topic_names::is_internal;
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::describe_topic_partitions_request::Cursor as StartCursor;
 use protocol::generated::describe_topic_partitions_response::{
     Cursor, DescribeTopicPartitionsResponsePartition, DescribeTopicPartitionsResponseTopic,
 };
 use protocol::generated::{DescribeTopicPartitionsRequest, DescribeTopicPartitionsResponse};
+use protocol::{Collect, ErrorCode};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -72,7 +72,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         };
         page.fill(names.filter(is_visible), false);
     } else {
-        let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
+        let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.name).collect_set();
         let names = names.into_iter().filter(|name| page.is_reached(name));
         let (shown, withheld): (Vec<_>, Vec<_>) = names.partition(|name| may_describe(name));
         page.fill(shown.into_iter(), true);

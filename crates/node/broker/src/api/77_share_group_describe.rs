@@ -10,9 +10,9 @@ use std::sync::Arc;
 use coordinator::Coordinator;
 use net::request_context::RequestContext;
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::share_group_describe_response::DescribedGroup;
 use protocol::generated::{ShareGroupDescribeRequest, ShareGroupDescribeResponse};
+use protocol::{Collect, ErrorCode};
 
 use super::consumer_group_describe::TOPICS_HIDDEN;
 use super::coordinated::later;
@@ -24,7 +24,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let request: ShareGroupDescribeRequest<'_> = call.decode()?;
     let (context, throttle_time_ms) = (call.context.clone(), call.throttle_time_ms());
     let (mut groups, mut pending) = (Vec::new(), Vec::new());
-    for id in request.group_ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>() {
+    for id in request.group_ids.iter().map(ToString::to_string).collect_set() {
         let error_code = match GroupType::Share.check(&broker, &context, Operation::Describe, &id) {
             Err(error_code) => error_code,
             Ok(()) if id.is_empty() => ErrorCode::INVALID_GROUP_ID,
@@ -62,7 +62,7 @@ fn hide_topics(
     group: DescribedGroup<'static>,
 ) -> DescribedGroup<'static> {
     let topics = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
-    let names: BTreeSet<&str> = topics.map(|topic| &*topic.topic_name).collect();
+    let names: BTreeSet<&str> = topics.map(|topic| &*topic.topic_name).collect_set();
     if names.iter().all(|it| broker.authorise(context, Operation::Describe, Resource::Topic(it))) {
         return group;
     }

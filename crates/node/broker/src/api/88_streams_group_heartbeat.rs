@@ -15,12 +15,12 @@ use coordinator::{
 use metadata::controller::check_topic_name;
 use net::request_context::RequestContext;
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::{StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse};
 use protocol::streams_status::MISSING_INTERNAL_TOPICS;
 use protocol::topic_names::is_internal;
 use protocol::wire::{Message, Reader};
+use protocol::{Collect, ErrorCode};
 
 use super::coordinated::{ask, later};
 use crate::api::{Call, Unanswerable};
@@ -72,7 +72,7 @@ fn check(
             .chain(&it.repartition_sink_topics)
             .chain(internal.map(|it| &it.name))
     });
-    let topics: BTreeSet<&str> = topics.map(|name| &**name).collect();
+    let topics: BTreeSet<&str> = topics.map(|name| &**name).collect_set();
     let names = |is_named: fn(&str) -> bool| {
         let named = topics.iter().copied().filter(|name| is_named(name)).take(NAMED_COUNT_MAX);
         let named = Vec::from_iter(named.map(|name| &name[..name.floor_char_boundary(1_000)]));

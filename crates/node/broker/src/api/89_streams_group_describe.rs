@@ -10,9 +10,9 @@ use std::sync::Arc;
 
 use coordinator::Coordinator;
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::generated::streams_group_describe_response::DescribedGroup;
 use protocol::generated::{StreamsGroupDescribeRequest, StreamsGroupDescribeResponse};
+use protocol::{Collect, ErrorCode};
 
 use super::coordinated::later;
 use crate::api::{Call, Unanswerable};
@@ -31,7 +31,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         ..
     } = request;
     let (mut groups, mut pending) = (Vec::new(), Vec::new());
-    for id in request.group_ids.iter().map(ToString::to_string).collect::<BTreeSet<_>>() {
+    for id in request.group_ids.iter().map(ToString::to_string).collect_set() {
         let error_code = match GroupType::Streams.check(&broker, &context, Operation::Describe, &id)
         {
             Err(error_code) => error_code,
@@ -85,5 +85,5 @@ fn topics_of<'a>(group: &'a DescribedGroup<'_>) -> BTreeSet<&'a str> {
             names.extend(node.source_topics.iter().chain(&node.sink_topic));
         }
     }
-    names.into_iter().map(|name| &**name).collect()
+    names.into_iter().map(|name| &**name).collect_set()
 }

@@ -28,7 +28,7 @@ use protocol::generated::{
     DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListOffsetsRequest,
 };
 use protocol::ids::BrokerId;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::sync::oneshot::error::RecvError;
 
 use super::coordinated::later;
@@ -52,7 +52,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     let mut selections: BTreeMap<GroupId, Option<Selection>> = BTreeMap::new();
     let (of_windows, of_offsets): (Vec<_>, _) =
         request.groups.into_iter().partition(|group| group.only_windows);
-    let ids: BTreeSet<GroupId> = of_windows.iter().map(|it| (*it.group_id).into()).collect();
+    let ids: BTreeSet<GroupId> = of_windows.iter().map(|it| (*it.group_id).into()).collect_set();
     let mut groups = Vec::from_iter(ids.iter().map(|id| describe_windows(&broker, &context, id)));
     for group in of_offsets {
         let selection =
@@ -144,8 +144,7 @@ async fn describe_topic(
     let is_allowed = broker.authorise(context, Operation::Describe, Resource::Topic(&name));
     let error_code =
         if is_allowed { ErrorCode::NONE } else { ErrorCode::TOPIC_AUTHORIZATION_FAILED };
-    let mut entries: BTreeMap<_, _> =
-        indexes.iter().map(|it| (*it, without_offset(*it, error_code))).collect();
+    let mut entries = indexes.iter().map(|it| (*it, without_offset(*it, error_code))).collect_map();
     let topics = published.image.topics();
     let topic = topics.by_name(&name).filter(|_| is_allowed);
     let may_have_state = !group.as_str().is_empty() && topics.by_name(SHARE_GROUP_STATE).is_some();
@@ -206,7 +205,7 @@ async fn end_offsets(
     let response = broker.shares.leaders.ask(leader, LEADER_TIMEOUT, |_| request).await.ok()?;
     let partitions = response.decode().ok()?.topics.into_iter().flat_map(|topic| topic.partitions);
     let found = partitions.filter(|partition| partition.error_code == ErrorCode::NONE);
-    Some(found.map(|partition| (partition.partition_index, partition.offset)).collect())
+    Some(found.map(|partition| (partition.partition_index, partition.offset)).collect_map())
 }
 
 /// The lag is -1 if the end offset or the number of completed records is unknown.

@@ -15,7 +15,7 @@ use protocol::generated::alter_share_group_offsets_response::{
     AlterShareGroupOffsetsResponseTopic as TopicEntry,
 };
 use protocol::generated::{AlterShareGroupOffsetsRequest, AlterShareGroupOffsetsResponse};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use super::coordinated::later;
 use super::share_groups::{change_state, message_of};
@@ -45,7 +45,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     Ok(later(call.context.clone(), call.throttle, async move {
         let results: BTreeMap<_, _> = match changed.await? {
             Ok(results) => {
-                results.iter().map(|(key, it)| ((key.topic_id, key.partition), *it)).collect()
+                results.iter().map(|(key, it)| ((key.topic_id, key.partition), *it)).collect_map()
             }
             Err(error) => {
                 let error_message = error.message.map(Into::into).or(message_of(error.code));

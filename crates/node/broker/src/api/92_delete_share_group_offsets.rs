@@ -11,7 +11,7 @@ use std::sync::Arc;
 use net::server::Handled;
 use protocol::generated::delete_share_group_offsets_response as response;
 use protocol::generated::{DeleteShareGroupOffsetsRequest, DeleteShareGroupOffsetsResponse};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use super::coordinated::later;
 use super::share_groups::{change_state, message_of};
@@ -34,7 +34,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         return call.answer(&DeleteShareGroupOffsetsResponse { error_code, error_message, ..base });
     }
     let published = broker.metadata.current();
-    let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.topic_name).collect();
+    let names: BTreeSet<&str> = request.topics.iter().map(|topic| &*topic.topic_name).collect_set();
     let topics = names.into_iter().map(|name| {
         let found = match published.image.topics().by_name(name) {
             _ if !broker.authorise(&call.context, Operation::Read, Resource::Topic(name)) => {
@@ -45,7 +45,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         (name.to_owned(), found)
     });
     let topics: Vec<_> = topics.collect();
-    let topic_ids: BTreeSet<Uuid> = topics.iter().filter_map(|(_, found)| found.ok()).collect();
+    let topic_ids: BTreeSet<Uuid> = topics.iter().filter_map(|(_, found)| found.ok()).collect_set();
     let changed = change_state(&broker, (*request.group_id).into(), move |it, now, waiter, id| {
         it.delete_share_offsets(now, waiter, id, Some(&topic_ids))
     });

@@ -24,8 +24,8 @@ use context::quotas::throttle_time_ms;
 use metadata::controller::{ApiError, ConfigOperation, ResourceResult};
 use metadata::image::{ConfigResource, ResourceKind};
 use net::server::Handled;
-use protocol::ErrorCode;
 use protocol::wire::Message;
+use protocol::{Collect, ErrorCode};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The result for a resource.
@@ -150,7 +150,7 @@ fn assemble(
     let answered = answered.map(|results| {
         let results = results.into_iter();
         let by_resource = results.map(|each| (each.resource, each.result));
-        by_resource.collect::<BTreeMap<ConfigResource, Altered>>()
+        by_resource.collect_map()
     });
     let of_controller = |resource: &ConfigResource| match &answered {
         Ok(results) => {
@@ -237,11 +237,11 @@ async fn check_broker(
                 let value = change.value.unwrap_or_default();
                 (change.name.to_owned(), value.to_owned())
             };
-            pairs.map(owned).collect()
+            pairs.map(owned).collect_map()
         }
         false => config.after(scope, &asked.changes)?,
     };
-    let named: BTreeSet<&str> = asked.changes.iter().map(|change| change.name).collect();
+    let named: BTreeSet<&str> = asked.changes.iter().map(|change| change.name).collect_set();
     let proposed = config.checked(scope, &values, |key| named.contains(key));
     let proposed = proposed.map_err(|error| ApiError::invalid(error.to_string()))?;
     if scope == Scope::Cluster {

@@ -10,6 +10,7 @@ use crate::broker::Broker;
 use context::environment::Environment;
 use controller::lifecycle::Membership;
 use partitions::LocalPartition;
+use protocol::Collect;
 use protocol::ids::LeaderEpoch;
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -38,7 +39,7 @@ impl LeadershipCheck {
     ) -> Option<Self> {
         let membership = broker.membership.as_ref().filter(|it| !it.is_sure())?.clone();
         let topic_id = broker.metadata.current().image.topics().by_name(topic)?.id;
-        let indexes: BTreeSet<i32> = indexes.collect();
+        let indexes: BTreeSet<i32> = indexes.collect_set();
         let leaderships = indexes.into_iter().filter_map(|partition| {
             let partition =
                 broker.partitions.find(TopicIdPartition { topic_id, partition }).ok()?;

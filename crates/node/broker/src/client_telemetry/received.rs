@@ -6,7 +6,7 @@
 
 use super::otlp::{Point, PointKind};
 use context::telemetry::{Exposition, families};
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 use std::collections::BTreeMap;
 
 const CLIENT_COUNT_MAX: usize = 1000;
@@ -60,8 +60,10 @@ impl Received {
         });
         client.expires_ms = expires_ms;
         for point in points {
-            let name =
-                Name { attributes: point.attributes.into_iter().collect(), metric: point.metric };
+            let name = Name {
+                attributes: point.attributes.into_iter().collect_map(),
+                metric: point.metric,
+            };
             if let Some(known) = client.points.get_mut(&name) {
                 known.update(point.value, point.kind);
                 continue;

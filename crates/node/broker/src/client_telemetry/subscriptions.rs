@@ -3,7 +3,7 @@
 use java::linear::{self, Regex};
 use metadata::image::{ConfigsImage, ResourceKind};
 use net::request_context::RequestContext;
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 use std::collections::BTreeSet;
 
 /// Kafka's default, five minutes.
@@ -109,7 +109,7 @@ impl Subscription {
         };
         let matches = parts(value("match")).map(pattern);
         Ok(Self {
-            metrics: parts(value("metrics")).map(str::to_owned).collect(),
+            metrics: parts(value("metrics")).map(str::to_owned).collect_set(),
             interval_ms,
             matches: matches.collect::<Result<_, _>>()?,
         })

@@ -8,6 +8,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use security::Secret;
 
 use super::{STORE_KEYS, Scope};
@@ -59,7 +60,7 @@ impl Applied {
         }
         let unset = self.rejected.keys().filter(|key| !self.values.contains_key(*key));
         let retaining = unset.filter_map(|key| Some((key.clone(), Ok(retaining_value(&key.1)?))));
-        let retaining: Wanted = retaining.collect();
+        let retaining: Wanted = retaining.collect_map();
         if !retaining.is_empty() {
             // No other setting conflicts with these values.
             let _ = self.apply(from_start, &retaining, &Vec::from_iter(retaining.keys().cloned()));
@@ -76,7 +77,7 @@ impl Applied {
     ) -> Result<(), ConfigError> {
         let mut keys = self.pending(wanted);
         let named = keys.iter().filter(|key| is_named(key));
-        let named: BTreeSet<_> = named.map(|key| (key.0, unit(&key.1))).collect();
+        let named = named.map(|key| (key.0, unit(&key.1))).collect_set();
         keys.retain(|key| {
             !self.rejected.contains_key(key) || named.contains(&(key.0, unit(&key.1)))
         });
@@ -98,7 +99,7 @@ impl Applied {
 
     /// The keys whose `wanted` values are not in force, including deleted keys.
     fn pending(&self, wanted: &Wanted) -> Vec<DynamicKey> {
-        let keys: BTreeSet<&DynamicKey> = wanted.keys().chain(self.values.keys()).collect();
+        let keys: BTreeSet<&DynamicKey> = wanted.keys().chain(self.values.keys()).collect_set();
         let differs = |key: &&DynamicKey| match wanted.get(*key) {
             Some(Ok(value)) => self.values.get(*key) != Some(value),
             Some(Err(_)) | None => true,

@@ -15,6 +15,7 @@ mod placeholders;
 use std::collections::BTreeMap;
 
 use metadata::image::ConfigResource;
+use protocol::Collect;
 
 use crate::authorizer::POLICY_KEYS;
 use crate::broker::BrokerConfig;
@@ -167,7 +168,7 @@ impl DynamicConfig {
             Scope::Broker => &self.of_broker,
         };
         let owned = |(name, text): (&str, &str)| (name.to_owned(), text.to_owned());
-        layer.all().map(owned).collect()
+        layer.all().map(owned).collect_map()
     }
 
     fn store<'a>(

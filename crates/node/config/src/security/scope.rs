@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::str::FromStr;
 
+use protocol::Collect;
 use security::SettingError;
 use security::java_options::{JAAS_FILE, VARIABLE};
 use security::sasl::Mechanism;
@@ -67,7 +68,7 @@ impl<'a> Scope<'a> {
     pub(super) fn provided_keys(&self) -> BTreeSet<&'static str> {
         let own =
             self.settings.provided().iter().filter(|name| is_of_listener(self.listener, name));
-        own.filter_map(|name| known_key(name)).map(|key| key.name).collect()
+        own.filter_map(|name| known_key(name)).map(|key| key.name).collect_set()
     }
 
     /// The error for a mechanism that has no JAAS configuration.

@@ -16,11 +16,11 @@ use crate::request::ControllerRequest;
 use config::DynamicConfig;
 use context::authorisation::{Operation, Resource};
 use metadata::controller::{ApiError, CreatedTopic, TopicResult};
-use protocol::ErrorCode;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
 use protocol::topic::METADATA_TOPIC;
+use protocol::{Collect, ErrorCode};
 use std::collections::BTreeMap;
 
 const FIRST_STRICT: i16 = 6;
@@ -86,7 +86,10 @@ fn refusals<'a>(
         };
         Some((name, error))
     };
-    count(asked.topics.iter().map(|topic| &*topic.name)).into_iter().filter_map(refusal).collect()
+    count(asked.topics.iter().map(|topic| &*topic.name))
+        .into_iter()
+        .filter_map(refusal)
+        .collect_map()
 }
 
 fn visible_configs<'a>(
@@ -128,7 +131,7 @@ fn describe_configs(
         let value = config.value.as_ref()?;
         Some((config.name.to_string(), value.to_string()))
     });
-    let own: BTreeMap<String, String> = own.collect();
+    let own: BTreeMap<String, String> = own.collect_map();
     let entries = config.describe_topic(&own).into_iter();
     entries
         .map(|entry| CreatableTopicConfigs {

@@ -8,11 +8,10 @@ use crate::active::{Active, Decision};
 use crate::request::ControllerRequest;
 use context::authorisation::{Change, ChangeKind, decode_filter};
 use metadata::controller::{AclDeletion, Outcome};
-use protocol::ErrorCode;
 use protocol::generated::delete_acls_response::{DeleteAclsFilterResult, DeleteAclsMatchingAcl};
 use protocol::generated::{DeleteAclsRequest, DeleteAclsResponse};
+use protocol::{Collect, ErrorCode};
 use security::acl::AclBinding;
-use std::collections::BTreeSet;
 
 pub(super) fn decide(
     active: &Active,
@@ -26,7 +25,7 @@ pub(super) fn decide(
         records: Vec::new(),
         response: vec![Err(error); filters.len()],
     });
-    let deleted: BTreeSet<_> = results.iter().flatten().flatten().collect();
+    let deleted = results.iter().flatten().flatten().collect_set();
     let changes = deleted
         .into_iter()
         .map(|acl| Change::of_acl(ChangeKind::Deleted, request.sender(), acl))

@@ -14,9 +14,9 @@ use crate::request::ControllerRequest;
 use context::authorisation::{Operation, Resource};
 use metadata::controller::ApiError;
 use metadata::topic_names::is_internal;
-use protocol::ErrorCode;
 use protocol::generated::create_partitions_response::CreatePartitionsTopicResult;
 use protocol::generated::{CreatePartitionsRequest, CreatePartitionsResponse};
+use protocol::{Collect, ErrorCode};
 use std::collections::BTreeMap;
 
 const FIRST_STRICT: i16 = 3;
@@ -29,7 +29,7 @@ pub(super) fn decide(
     let refusals: BTreeMap<&str, ApiError> = count(asked.topics.iter().map(|topic| &*topic.name))
         .into_iter()
         .filter_map(|(name, count)| Some((name, refusal(request, name, count)?)))
-        .collect();
+        .collect_map();
     let taken = CreatePartitionsRequest {
         topics: asked
             .topics

@@ -12,13 +12,12 @@ use context::authorisation::{Operation, Resource};
 use metadata::VersionedRecord;
 use metadata::controller::{ApiError, ScramAlteration, ScramResult, UserScramAlteration};
 use metadata::image::{ScramCredential, ScramMechanism};
-use protocol::ErrorCode;
 use protocol::generated::alter_user_scram_credentials_request::ScramCredentialUpsertion;
 use protocol::generated::alter_user_scram_credentials_response::AlterUserScramCredentialsResult;
 use protocol::generated::{AlterUserScramCredentialsRequest, AlterUserScramCredentialsResponse};
+use protocol::{Collect, ErrorCode};
 use security::Secret;
 use security::sasl::scram;
-use std::collections::BTreeSet;
 
 pub(super) fn decide(
     active: &Active,
@@ -66,7 +65,7 @@ fn alter(
 fn refuse_all(asked: &AlterUserScramCredentialsRequest<'_>, error: &ApiError) -> Vec<ScramResult> {
     let deletions = asked.deletions.iter().map(|deletion| &deletion.name);
     let upsertions = asked.upsertions.iter().map(|upsertion| &upsertion.name);
-    let users: BTreeSet<_> = deletions.chain(upsertions).collect();
+    let users = deletions.chain(upsertions).collect_set();
     let users = users.into_iter();
     users.map(|user| ScramResult { user: user.to_string(), result: Err(error.clone()) }).collect()
 }

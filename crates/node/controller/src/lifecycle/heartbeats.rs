@@ -6,7 +6,7 @@ use context::metadata_cache::Published;
 use metadata::features::MetadataVersion;
 use protocol::generated::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::ids::Offset;
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, Collect, ErrorCode, Uuid};
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
@@ -55,7 +55,7 @@ impl Heartbeats {
             self.parts.cordoned.mark_unchanged();
             let metadata = self.parts.metadata.current();
             let end_offset = metadata.end_offset;
-            self.known_leaving = leaving(&self.parts, &metadata).collect();
+            self.known_leaving = leaving(&self.parts, &metadata).collect_set();
             let reply = timeout(max_wait, self.send(&wants, end_offset)).await;
             if wants.is_stopping && matches!(reply, Ok(Err(ErrorCode::KAFKA_STORAGE_ERROR))) {
                 // The controller has no room left to write that the broker goes.

@@ -7,9 +7,9 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 
 use net::file_slice::FileSlice;
-use protocol::ErrorCode;
 use protocol::ids::Offset;
 use protocol::records::{BatchError, BatchHeader, StoredBatch};
+use protocol::{Collect, ErrorCode};
 use replica::share::LogBatch;
 use storage::transaction_index::AbortedTransaction;
 
@@ -40,8 +40,9 @@ impl LogBatches {
     /// When the file cannot be read, or a header is corrupt.
     pub(super) async fn scan(scan: &Scan<'_>) -> Result<Self, ErrorCode> {
         let aborted = scan.aborted.iter();
-        let aborted: BTreeMap<_, _> =
-            aborted.map(|it| ((it.producer_id.0, it.first_offset.0), it.last_offset.0)).collect();
+        let aborted = aborted
+            .map(|it| ((it.producer_id.0, it.first_offset.0), it.last_offset.0))
+            .collect_map();
         let (mut found, mut record_count) = (Self::default(), 0);
         let (mut chunk, mut chunk_position) = (Vec::new(), 0);
         let (mut position, mut last_size) = (0, scan.first_batch_size);

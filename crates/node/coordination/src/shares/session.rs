@@ -11,8 +11,8 @@ use std::sync::{Arc, Mutex};
 use config::ShareGroupSettings;
 use coordinator::GroupId;
 use coordinator::share_state::SharePartitionKey;
-use protocol::ErrorCode;
 use protocol::sync::lock;
+use protocol::{Collect, ErrorCode};
 use storage::directories::TopicIdPartition;
 
 use super::gauges::FetchCounters;
@@ -82,7 +82,10 @@ impl Sessions {
 
     /// The counters of each group that has a session.
     pub(super) fn fetch_counters(&self) -> BTreeMap<GroupId, Arc<FetchCounters>> {
-        lock(&self.table).values().map(|it| (it.group.clone(), Arc::clone(&it.counters))).collect()
+        lock(&self.table)
+            .values()
+            .map(|it| (it.group.clone(), Arc::clone(&it.counters)))
+            .collect_map()
     }
 
     /// # Errors

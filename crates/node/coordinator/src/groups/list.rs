@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
+use protocol::Collect;
 use protocol::generated::list_groups_request::ListGroupsRequest;
 use protocol::generated::list_groups_response::{ListGroupsResponse, ListedGroup};
 
@@ -44,5 +45,5 @@ impl Coordinator {
 }
 
 fn lowercase_names(filter: &[Cow<'_, str>]) -> BTreeSet<String> {
-    filter.iter().map(|name| name.trim().to_ascii_lowercase()).collect()
+    filter.iter().map(|name| name.trim().to_ascii_lowercase()).collect_set()
 }

@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::Uuid;
 use protocol::topic::by_topic;
+use protocol::{Collect, Uuid};
 
 pub(crate) use protocol::topic::TopicIdPartition;
 
@@ -26,7 +26,7 @@ pub(crate) fn from_topics<'a>(topics: impl Iterator<Item = (Uuid, &'a [i32])>) -
     let partitions = topics.flat_map(|(topic_id, partitions)| {
         partitions.iter().map(move |&partition| TopicIdPartition { topic_id, partition })
     });
-    partitions.collect()
+    partitions.collect_set()
 }
 
 /// The partitions of one topic.

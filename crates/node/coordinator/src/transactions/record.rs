@@ -3,6 +3,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::generated::transaction::transaction_log_value::PartitionsSchema;
 use protocol::generated::transaction::{
     TransactionKey, TransactionLogKey, TransactionLogValue, TransactionValue,
@@ -105,7 +106,7 @@ fn from_value(value: TransactionLogValue) -> Option<Transaction> {
         last_epoch: Producer::NO_EPOCH,
         timeout_ms: value.transaction_timeout_ms,
         state: *TransactionState::ALL.get(status)?,
-        partitions: partitions.collect(),
+        partitions: partitions.collect_set(),
         started_ms: value.transaction_start_timestamp_ms,
         updated_ms: value.transaction_last_update_timestamp_ms,
         client_version: value.client_transaction_version,

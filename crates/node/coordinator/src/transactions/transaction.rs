@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
 use protocol::ids::{ProducerEpoch, ProducerId};
 use protocol::records::TransactionResult;
 
@@ -173,7 +174,7 @@ impl Transaction {
         let is_ongoing = self.state == TransactionState::Ongoing;
         Self {
             state: TransactionState::Ongoing,
-            partitions: self.partitions.union(partitions).cloned().collect(),
+            partitions: self.partitions.union(partitions).cloned().collect_set(),
             started_ms: if is_ongoing { self.started_ms } else { now_ms },
             updated_ms: now_ms,
             client_version,

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
+
 use super::counts;
 
 /// The change of one key.
@@ -41,7 +43,7 @@ impl ConfigOperation {
 /// Adds those of `items` that the list does not have yet.
 pub fn append_to_list(list: &str, items: &str) -> String {
     let mut parts = parts(list);
-    let mut present: BTreeSet<&str> = parts.iter().copied().collect();
+    let mut present: BTreeSet<&str> = parts.iter().copied().collect_set();
     parts.extend(items.split(',').filter(|item| present.insert(item)));
     parts.join(",")
 }

@@ -5,11 +5,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use protocol::ErrorCode;
 use protocol::generated::metadata::{
     ClearElrRecord, ConfigRecord, MetadataRecord, PartitionChangeRecord,
 };
 use protocol::topic_names::REMOTE_LOG_METADATA;
+use protocol::{Collect, ErrorCode};
 
 use super::config_operation::{append_to_list, subtract_from_list};
 use super::{ApiError, ConfigOperation, Controller, Outcome, check_record_count, check_topic_name};
@@ -98,7 +98,8 @@ impl Controller<'_> {
             self.check_existence(&each.resource)?;
             let mut updates = each.updates.clone();
             let known = self.image().configs().of(&each.resource);
-            let named: BTreeSet<&String> = each.updates.iter().map(|update| &update.name).collect();
+            let named: BTreeSet<&String> =
+                each.updates.iter().map(|update| &update.name).collect_set();
             for name in known.into_iter().flat_map(|values| values.keys()) {
                 if !named.contains(name) {
                     updates.push(ConfigUpdate {
@@ -123,7 +124,7 @@ impl Controller<'_> {
         let mut values: BTreeMap<String, String> = known
             .into_iter()
             .flat_map(|values| values.iter().map(|(name, value)| (name.clone(), value.clone())))
-            .collect();
+            .collect_map();
         let mut changes = Vec::new();
         for update in updates {
             let old = values.get(&update.name);
@@ -143,7 +144,7 @@ impl Controller<'_> {
         }
         if resource.kind == ResourceKind::BROKER {
             // Its keys are checked one by one, so an invalid stored value blocks no other key.
-            let named: BTreeSet<&String> = updates.iter().map(|update| &update.name).collect();
+            let named: BTreeSet<&String> = updates.iter().map(|update| &update.name).collect_set();
             values.retain(|name, _| named.contains(name));
         }
         self.rules.check(resource, &values)?;

@@ -7,7 +7,7 @@ use protocol::generated::create_topics_request::{
 };
 use protocol::generated::metadata::{MetadataRecord, TopicRecord};
 use protocol::topic::METADATA_TOPIC;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use super::topic_name::check_topic_name;
 use super::{
@@ -134,7 +134,7 @@ impl Controller<'_> {
             .configs
             .iter()
             .filter_map(|config| Some((&*config.name, config.value.as_deref()?)))
-            .collect();
+            .collect_map();
         if values.is_empty() {
             return Ok(Vec::new());
         }

@@ -11,9 +11,9 @@
 //! Departure from Kafka, which elects the last leader whatever its log contains. A partition with a
 //! replica on a broker that does not report is still elected in that way.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::Collect;
 use protocol::generated::AssignReplicasToDirsRequest;
 use protocol::mutant;
 use protocol::time::Now;
@@ -67,7 +67,7 @@ impl Controller<'_> {
         }
         // A partition that is named twice must not be elected twice.
         let logs = request.log_reports.iter().map(|it| ((it.topic_id, it.partition_index), it));
-        for ((topic_id, index), log) in logs.collect::<BTreeMap<_, _>>() {
+        for ((topic_id, index), log) in logs.collect_map() {
             let Some(topic) = self.image().topics().by_id(topic_id) else { continue };
             let Some(partition) = topic.partitions.get(&index) else { continue };
             let is_current = partition.leader == NO_LEADER

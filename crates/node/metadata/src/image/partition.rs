@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use protocol::Uuid;
 use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord, PartitionRecord};
+use protocol::{Collect, Uuid};
 
 use super::{ReplayError, SnapshotWriter};
 use crate::features::MetadataVersion;
@@ -206,7 +206,7 @@ impl PartitionRegistration {
     /// The replicas that have all committed records, as far as is known: those in sync, and
     /// eligible ones.
     pub(crate) fn complete_replicas(&self) -> BTreeSet<i32> {
-        self.isr.iter().chain(&self.eligible_leader_replicas).copied().collect()
+        self.isr.iter().chain(&self.eligible_leader_replicas).copied().collect_set()
     }
 
     /// Whether there are eligible leader replicas to clear.

@@ -1,6 +1,7 @@
 //! Log lines of a leader about replicas that are in sync no more, or again: one for all partitions
 //! whose changes the controller has answered together.
 
+use protocol::Collect;
 use protocol::ids::BrokerId;
 use protocol::topic::TopicPartition;
 use std::collections::BTreeSet;
@@ -33,15 +34,15 @@ impl IsrChanges {
         before: &[i32],
         after: &BTreeSet<BrokerId>,
     ) {
-        let before: BTreeSet<i32> = before.iter().copied().collect();
-        let after: BTreeSet<i32> = after.iter().map(|broker| broker.0).collect();
+        let before: BTreeSet<i32> = before.iter().copied().collect_set();
+        let after: BTreeSet<i32> = after.iter().map(|broker| broker.0).collect_set();
         self.removed.add(partition, &before - &after);
         self.added.add(partition, &after - &before);
     }
 
     /// Takes a partition whose leadership moved because none of its `followers` was fetching.
     pub(super) fn add_resignation(&mut self, partition: &TopicPartition, followers: &[i32]) {
-        self.resigned.add(partition, followers.iter().copied().collect());
+        self.resigned.add(partition, followers.iter().copied().collect_set());
     }
 
     pub(super) fn log(&self) {

@@ -16,7 +16,7 @@ use metadata::image::MetadataImage;
 use protocol::generated::alter_partition_request::{BrokerState, PartitionData, TopicData};
 use protocol::generated::{AlterPartitionRequest, AlterPartitionResponse};
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use replica::AlterPartitionAnswer;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -155,7 +155,7 @@ fn answers(response: &AlterPartitionResponse) -> Answers {
                 ErrorCode::NONE => Ok(AlterPartitionAnswer {
                     leader_epoch: LeaderEpoch(data.leader_epoch),
                     partition_epoch: PartitionEpoch(data.partition_epoch),
-                    isr: data.isr.iter().copied().map(BrokerId).collect(),
+                    isr: data.isr.iter().copied().map(BrokerId).collect_set(),
                 }),
                 refused => Err(refused),
             };

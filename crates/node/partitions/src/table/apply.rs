@@ -21,7 +21,7 @@ use metadata::image::{
     PartitionRegistration, ResourceKind,
 };
 use protocol::topic::{TopicName, TopicPartition};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use replica::{CreationObstacle, LogIntegrity, OfflineReason};
 use storage::directories::{ExpectedPartition, LogDirectory, NewPartition, TopicIdPartition};
 
@@ -285,8 +285,12 @@ impl Partitions {
         let of_node = |resource: &ConfigResource| resource.kind == ResourceKind::BROKER;
         let concerns_all = delta.configs.iter().any(of_node);
         let of_topic = |resource: &&ConfigResource| resource.kind == ResourceKind::TOPIC;
-        let topics: BTreeSet<&str> =
-            delta.configs.iter().filter(of_topic).map(|resource| resource.name.as_str()).collect();
+        let topics: BTreeSet<&str> = delta
+            .configs
+            .iter()
+            .filter(of_topic)
+            .map(|resource| resource.name.as_str())
+            .collect_set();
         if !concerns_all && topics.is_empty() {
             return;
         }

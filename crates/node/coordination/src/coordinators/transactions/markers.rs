@@ -27,7 +27,7 @@ use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 use protocol::ids::{BrokerId, Offset};
 use protocol::records::TransactionResult;
 use protocol::sync::lock;
-use protocol::{Backoff, ErrorCode};
+use protocol::{Backoff, Collect, ErrorCode};
 use tokio::runtime::Handle;
 use tokio::sync::mpsc::WeakUnboundedSender;
 use tracing::warn;
@@ -285,7 +285,7 @@ impl MarkerWriter {
                     partition: it.partition_index,
                 })
             });
-            let marked: BTreeSet<_> = marked.collect();
+            let marked = marked.collect_set();
             unmarked.partitions.retain(|partition| !marked.contains(partition));
             if unmarked.failure_count == 0 {
                 self.forget_late(&marked);

@@ -24,8 +24,8 @@ use std::time::Duration;
 use config::BrokerConfig;
 use coordinator::transactions::Producer;
 use net::connector::Connector;
-use protocol::ErrorCode;
 use protocol::ids::BrokerId;
+use protocol::{Collect, ErrorCode};
 use tokio::sync::oneshot;
 
 use context::broker_peers::BrokerPeers;
@@ -139,6 +139,6 @@ fn coordinator_of(published: &Published, transactional_id: &str) -> Option<Broke
 impl Question {
     /// The same error for all partitions.
     fn refused(&self, error: ErrorCode) -> Unconfirmed {
-        self.partitions.iter().map(|partition| (partition.clone(), error)).collect()
+        self.partitions.iter().map(|partition| (partition.clone(), error)).collect_map()
     }
 }

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::generated::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
 };
 use protocol::generated::add_partitions_to_txn_response::AddPartitionsToTxnResult;
 use protocol::generated::{AddPartitionsToTxnRequest, AddPartitionsToTxnResponse};
 use protocol::ids::BrokerId;
+use protocol::{Collect, ErrorCode};
 use tokio::sync::oneshot;
 use tracing::debug;
 
@@ -101,7 +101,8 @@ impl Client {
             error => return refused(error),
         }
         let results = response.results_by_transaction.iter();
-        let results: BTreeMap<&str, _> = results.map(|it| (&*it.transactional_id, it)).collect();
+        let results: BTreeMap<&str, _> =
+            results.map(|it| (&*it.transactional_id, it)).collect_map();
         let unconfirmed = questions.iter().map(|question| {
             let result = results.get(&*question.transactional_id);
             result.map_or_else(

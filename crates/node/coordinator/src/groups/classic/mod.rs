@@ -24,11 +24,11 @@ mod upgrade;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::ErrorCode;
 use protocol::generated::consumer_protocol::ConsumerProtocolSubscription;
 use protocol::generated::group::GroupMetadataValue;
 use protocol::time::Now;
 use protocol::wire::{Message, Reader};
+use protocol::{Collect, ErrorCode};
 
 use crate::groups::classic::member_details::{MemberDetails, MemberProtocol};
 use crate::groups::replicated::stored_group::StoredGroup;
@@ -341,14 +341,14 @@ impl ClassicGroup {
 
     fn assignments(&self) -> BTreeMap<MemberId, Vec<u8>> {
         let members = self.members.values();
-        members.map(|it| (it.id.clone(), it.assignment.clone())).collect()
+        members.map(|it| (it.id.clone(), it.assignment.clone())).collect_map()
     }
 
     /// The topics that a member of a consumer group wants, as far as its metadata can be read.
     fn subscription_of(&self, member_id: &MemberId) -> Option<BTreeSet<String>> {
         let member = self.members.get(member_id).filter(|_| self.is_consumer_group())?;
         let topics = subscription_topics(member.metadata(self.protocol_name.as_deref()))?;
-        Some(topics.into_iter().collect())
+        Some(topics.into_iter().collect_set())
     }
 
     fn compute_subscribed_topics(&self) -> Option<BTreeSet<String>> {

@@ -5,10 +5,10 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ErrorCode;
 use protocol::generated::sync_group_request::SyncGroupRequest;
 use protocol::generated::sync_group_response::SyncGroupResponse;
 use protocol::time::Now;
+use protocol::{Collect, ErrorCode};
 
 use super::ClassicGroup;
 use super::state::GroupState;
@@ -143,7 +143,7 @@ impl Coordinator {
             .assignments
             .iter()
             .map(|it| (it.member_id.as_str().into(), it.assignment.clone()))
-            .collect();
+            .collect_map();
         let record = Record::group_metadata(id, group.to_record(assignments.clone()));
         let then = Continuation::Assignment {
             group: id.clone(),

@@ -6,7 +6,6 @@
 
 use std::collections::BTreeSet;
 
-use protocol::ErrorCode;
 use protocol::generated::consumer_protocol::{
     ConsumerProtocolAssignment, ConsumerProtocolSubscription, consumer_protocol_assignment,
 };
@@ -14,6 +13,7 @@ use protocol::generated::group::consumer_group_member_metadata_value::ClassicMem
 use protocol::generated::group::group_metadata_value::MemberMetadata;
 use protocol::generated::group::{ConsumerGroupMemberMetadataValue, GroupMetadataValue};
 use protocol::wire::{EncodeError, Message, Reader, Writer};
+use protocol::{Collect, ErrorCode};
 
 use super::ConsumerGroup;
 use super::draft::Draft;
@@ -64,7 +64,7 @@ pub(crate) fn partitions_by_id<'a>(
         let each = partitions.iter();
         each.filter_map(move |it| Some(TopicIdPartition { topic_id: topic_id?, partition: *it }))
     });
-    partitions.collect()
+    partitions.collect_set()
 }
 
 impl Draft {
@@ -86,7 +86,7 @@ impl Draft {
                 &CurrentAssignment {
                     epoch: generation,
                     previous_epoch: generation,
-                    assigned: assigned.collect(),
+                    assigned: assigned.collect_map(),
                     ..CurrentAssignment::default()
                 },
             );
@@ -109,7 +109,7 @@ impl Draft {
         let wanted = classic.supported_protocols.first();
         let wanted = wanted.and_then(|protocol| read_subscription(&protocol.metadata));
         let wanted = wanted.map_or_else(Vec::new, |(subscription, _)| subscription.topics);
-        let wanted: BTreeSet<&str> = wanted.iter().map(String::as_str).collect();
+        let wanted: BTreeSet<&str> = wanted.iter().map(String::as_str).collect_set();
         let subscription = member.subscription.as_deref();
         let wants_the_same =
             subscription.is_some_and(|it| self.group.subscriptions.names_of(it) == wanted);

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use protocol::Collect;
 
 use super::member::Member;
 
@@ -71,7 +72,7 @@ impl MemberCounts {
             update(&mut self.assignors, assignor);
         }
         let protocols = member.classic().into_iter().flat_map(|it| &it.supported_protocols);
-        let names: BTreeSet<&str> = protocols.map(|protocol| protocol.name.as_str()).collect();
+        let names: BTreeSet<&str> = protocols.map(|protocol| protocol.name.as_str()).collect_set();
         for name in names {
             update(&mut self.classic_protocols, name);
         }

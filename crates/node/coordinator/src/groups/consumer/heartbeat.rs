@@ -8,7 +8,7 @@ use protocol::generated::consumer_group_heartbeat_response::{
     Assignment, ConsumerGroupHeartbeatResponse, TopicPartitions,
 };
 use protocol::generated::group::consumer_group_member_metadata_value::ClassicMemberMetadata;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use super::draft::Draft;
 use super::member::{CurrentAssignment, Member};
@@ -179,7 +179,7 @@ impl super::ConsumerGroup {
         let names = subscription
             .map_or_else(BTreeSet::new, |it| self.subscriptions.names_of(it))
             .into_iter();
-        names.filter_map(|name| Some(topics.with_name(name)?.id)).collect()
+        names.filter_map(|name| Some(topics.with_name(name)?.id)).collect_set()
     }
 }
 

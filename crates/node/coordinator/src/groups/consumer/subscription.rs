@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use protocol::Collect;
 use protocol::generated::group::{
     ConsumerGroupMemberMetadataValue, ConsumerGroupRegularExpressionValue,
 };
@@ -114,7 +115,7 @@ impl Subscriptions {
     pub(super) fn names_of<'a>(&'a self, subscription: &'a Subscription) -> BTreeSet<&'a str> {
         let matched = self.resolved(&subscription.pattern);
         let matched = matched.into_iter().flat_map(|pattern| &pattern.topics);
-        subscription.names.iter().chain(matched).map(String::as_str).collect()
+        subscription.names.iter().chain(matched).map(String::as_str).collect_set()
     }
 
     /// The names of the topics that any member subscribes to, sorted.

@@ -8,10 +8,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use protocol::Uuid;
 use protocol::generated::group::{
     ConsumerGroupTargetAssignmentMemberValue, consumer_group_target_assignment_member_value,
 };
+use protocol::{Collect, Uuid};
 
 use super::ConsumerGroup;
 use super::draft::Draft;
@@ -90,9 +90,9 @@ impl ConsumerGroup {
             };
             (id, subscriber)
         };
-        let members = self.members.iter().map(&mut subscriber).collect();
+        let members = self.members.iter().map(&mut subscriber).collect_map();
         let existing = self.subscriptions.names().filter_map(|name| topics.with_name(name));
-        let topics = existing.map(|topic| (topic.id, topic.partition_count)).collect();
+        let topics = existing.map(|topic| (topic.id, topic.partition_count)).collect_map();
         Subscriptions { topics, members }
     }
 }

@@ -11,7 +11,7 @@ use imbl::{OrdMap, OrdSet};
 use protocol::generated::group::OffsetCommitValue;
 use protocol::ids::ProducerId;
 use protocol::records::TransactionResult;
-use protocol::{Uuid, mutant};
+use protocol::{Collect, Uuid, mutant};
 
 use super::unlike;
 use crate::names::{GroupId, TopicName};
@@ -209,7 +209,7 @@ impl Offsets {
     pub(crate) fn groups_unlike(&self, other: &Self) -> BTreeSet<GroupId> {
         let committed = unlike(&self.committed, &other.committed);
         let open = unlike(&self.open, &other.open);
-        committed.chain(open).map(|key| key.group.clone()).collect()
+        committed.chain(open).map(|key| key.group.clone()).collect_set()
     }
 
     /// The keys of all offsets, committed or in a transaction.

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 
 use crate::groups::topic_partition::{PartitionSet, TopicIdPartition, of_topic};
 
@@ -46,7 +46,7 @@ fn distribute(previous: &[&PartitionSet], partitions: &[TopicIdPartition]) -> Ve
     let place_count = sharing * partitions.len();
     let (quota, mut extra_count) = (place_count / previous.len(), place_count % previous.len());
     // The number of members that each partition still needs.
-    let mut vacancies: BTreeMap<_, _> = partitions.iter().map(|it| (*it, sharing)).collect();
+    let mut vacancies = partitions.iter().map(|it| (*it, sharing)).collect_map();
     let mut assignment = vec![PartitionSet::new(); previous.len()];
     for (assigned, previous) in assignment.iter_mut().zip(previous) {
         for partition in *previous {
@@ -60,7 +60,7 @@ fn distribute(previous: &[&PartitionSet], partitions: &[TopicIdPartition]) -> Ve
         }
         extra_count -= assigned.len().saturating_sub(quota);
     }
-    let mut by_load: BTreeSet<_> = assignment.iter().map(PartitionSet::len).zip(0..).collect();
+    let mut by_load = assignment.iter().map(PartitionSet::len).zip(0..).collect_set();
     for (partition, vacant) in vacancies {
         for _ in 0..vacant {
             let lacks_it = |(_, index): &&(usize, usize)| !assignment[*index].contains(&partition);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use protocol::generated::group::ShareGroupMemberMetadataValue;
 use protocol::generated::share_group_heartbeat_response::{Assignment, TopicPartitions};
 use protocol::generated::{ShareGroupHeartbeatRequest, ShareGroupHeartbeatResponse};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use super::assignor::{self, Subscriber};
 use super::draft::ShareDraft;
@@ -145,8 +145,8 @@ impl ShareDraft {
         let Heartbeat { request, caller, .. } = *heartbeat;
         let known = || before.subscribed_topic_names.iter().map(String::as_str);
         let names: Option<BTreeSet<&str>> = (request.subscribed_topic_names.as_ref())
-            .map(|names| names.iter().map(|name| &**name).collect());
-        let names = names.filter(|names| *names != known().collect());
+            .map(|names| names.iter().map(|name| &**name).collect_set());
+        let names = names.filter(|names| *names != known().collect_set());
         // The default of a new member is empty.
         let known_rack = before.rack_id.as_deref().filter(|rack| !rack.is_empty());
         let rack_id = request.rack_id.as_deref().or(known_rack);
@@ -155,7 +155,7 @@ impl ShareDraft {
             || (rack_id, caller.client_id, caller.client_host)
                 != (before.rack_id.as_deref(), &before.client_id, &before.client_host)
         {
-            let names = names.unwrap_or_else(|| known().collect());
+            let names = names.unwrap_or_else(|| known().collect_set());
             let details = ShareGroupMemberMetadataValue {
                 rack_id: rack_id.map(str::to_owned),
                 client_id: caller.client_id.to_owned(),
@@ -205,7 +205,7 @@ impl ShareDraft {
             } else {
                 before.epoch
             },
-            partitions: target.filter(|it| topic_ids.contains(&it.topic_id)).copied().collect(),
+            partitions: target.filter(|it| topic_ids.contains(&it.topic_id)).copied().collect_set(),
         };
         if current != **before {
             self.put_assignment(id, &current);
@@ -223,7 +223,7 @@ impl ShareGroup {
     pub(super) fn uninitialized_partitions(&self, topics: &Topics) -> PartitionSet {
         let subscribed = self.subscriptions.keys().filter_map(|it| topics.with_name(it.as_str()));
         let partitions = subscribed.flat_map(|topic| topic.partitions());
-        partitions.filter(|it| !self.state_topics.initialized.contains(it)).collect()
+        partitions.filter(|it| !self.state_topics.initialized.contains(it)).collect_set()
     }
 
     /// Whether partitions were initialized after the target assignment of this epoch.
@@ -231,7 +231,7 @@ impl ShareGroup {
         if self.target_epoch < self.epoch {
             return false;
         }
-        let assigned: BTreeSet<_> = self.targets.values().flat_map(|it| it.iter()).collect();
+        let assigned = self.targets.values().flat_map(|it| it.iter()).collect_set();
         let subscribed = self.subscriptions.keys().filter_map(|it| topics.with_name(it.as_str()));
         let mut initialized =
             subscribed.flat_map(|it| of_topic(&self.state_topics.initialized, it.id));
@@ -247,6 +247,6 @@ impl Member {
     /// The subscribed topics that exist.
     fn topic_ids(&self, topics: &Topics) -> BTreeSet<Uuid> {
         let names = self.details.subscribed_topic_names.iter();
-        names.filter_map(|name| topics.with_name(name)).map(|topic| topic.id).collect()
+        names.filter_map(|name| topics.with_name(name)).map(|topic| topic.id).collect_set()
     }
 }

@@ -6,11 +6,11 @@
 
 use std::collections::BTreeSet;
 
-use protocol::Uuid;
 use protocol::generated::group::ShareGroupStatePartitionMetadataValue;
 use protocol::generated::group::share_group_state_partition_metadata_value::{
     TopicInfo, TopicPartitionsInfo,
 };
+use protocol::{Collect, Uuid};
 
 use crate::groups::topic_partition::{
     PartitionSet, TopicIdPartition, from_topics, indexes_by_topic, of_topic,
@@ -32,7 +32,7 @@ impl StateTopics {
         Self {
             initializing: partitions(&value.initializing_topics),
             initialized: partitions(&value.initialized_topics),
-            deleting: value.deleting_topics.iter().map(|it| it.topic_id).collect(),
+            deleting: value.deleting_topics.iter().map(|it| it.topic_id).collect_set(),
         }
     }
 
@@ -61,7 +61,7 @@ impl StateTopics {
     /// The topics that may have state.
     pub(super) fn topic_ids(&self) -> BTreeSet<Uuid> {
         let partitions = self.initializing.iter().chain(&self.initialized);
-        partitions.map(|it| it.topic_id).chain(self.deleting.iter().copied()).collect()
+        partitions.map(|it| it.topic_id).chain(self.deleting.iter().copied()).collect_set()
     }
 
     /// The record, without deleted topics.

@@ -10,6 +10,8 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use super::tasks::{Role, Task, TaskOffsets, Tasks};
 
 pub(super) const NAME: &str = "sticky";
@@ -69,7 +71,7 @@ pub(super) fn assign(
         assignment.place_anywhere(placement, Role::Active);
     }
 
-    let process_count = BTreeSet::from_iter(members.iter().map(|it| it.process)).len();
+    let process_count = members.iter().map(|it| it.process).collect_set().len();
     let standby_count = standby_count.min(process_count - 1);
     placements.retain(|placement| placement.is_stateful);
     assignment.set_quota(tasks.len() + placements.len() * standby_count);
@@ -125,7 +127,7 @@ impl<'a> Assignment<'a> {
             .iter()
             .map(|it| *sizes.entry(it.process).and_modify(|it| *it += 1).or_default());
         let ranks = Vec::from_iter(ranks);
-        let by_load = ranks.iter().enumerate().map(|(index, rank)| (0, *rank, index)).collect();
+        let by_load = ranks.iter().enumerate().map(|(index, rank)| (0, *rank, index)).collect_set();
         let tasks = vec![Tasks::new(); members.len()];
         Self { members, tasks, by_load, ranks, quota: 0, extra_count: 0 }
     }

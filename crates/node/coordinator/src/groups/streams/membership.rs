@@ -2,10 +2,10 @@
 //!
 //! Departs from Kafka in that a static member may repeat its join, whose response may be lost.
 
-use protocol::ErrorCode;
 use protocol::generated::StreamsGroupHeartbeatRequest;
 use protocol::generated::group::StreamsGroupMemberMetadataValue;
 use protocol::generated::group::streams_group_member_metadata_value::{Endpoint, KeyValue};
+use protocol::{Collect, ErrorCode};
 
 use super::draft::StreamsDraft;
 use super::heartbeat::Heartbeat;
@@ -134,7 +134,7 @@ impl StreamsDraft {
             state: MemberState::Stable,
             assigned: current.assigned.clone(),
             revoking: Tasks::new(),
-            since: current.since.keys().map(|task| (task.clone(), JOIN_EPOCH)).collect(),
+            since: current.since.keys().map(|task| (task.clone(), JOIN_EPOCH)).collect_map(),
         };
         self.put_assignment(id, &away);
         Ok(())

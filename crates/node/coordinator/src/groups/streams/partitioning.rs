@@ -6,8 +6,9 @@
 //! Invariant: the counts of new topics are Kafka's, so the group can move between coordinators of
 //! both kinds. They depend on the order in which Kafka visits the subtopologies.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::group::streams_group_topology_value::{
     CopartitionGroup, Subtopology, TopicInfo,
@@ -54,7 +55,7 @@ impl Partitioning {
             ..Self::default()
         };
         let sources = topology.subtopologies().iter().flat_map(|it| &it.source_topics);
-        let missing: BTreeSet<_> = sources.filter(|it| topics.with_name(it).is_none()).collect();
+        let missing = sources.filter(|it| topics.with_name(it).is_none()).collect_set();
         if !missing.is_empty() {
             let names = summary(missing.into_iter().map(String::as_str));
             return Ok(blocked(
@@ -76,7 +77,7 @@ impl Partitioning {
         let subtopologies = topology.subtopologies().iter();
         let task_counts =
             subtopologies.map(|it| (it.subtopology_id.as_str().into(), counts.of_tasks(it)));
-        Ok(Self { metadata_hash, task_counts: task_counts.collect(), ..Self::default() })
+        Ok(Self { metadata_hash, task_counts: task_counts.collect_map(), ..Self::default() })
     }
 
     pub(super) fn has_task(&self, task: &Task) -> bool {
@@ -103,10 +104,10 @@ impl<'a> Counts<'a> {
         self.decided
             .extend(read().filter(|it| it.partitions > 0).map(|it| (&*it.name, it.partitions)));
         let order = visiting_order(topology);
-        let positions: BTreeMap<_, _> = order.iter().copied().zip(0..).collect();
+        let positions = order.iter().copied().zip(0..).collect_map();
         // Kafka makes passes until all counts are known. A visit is a pass and a position, and a
         // subtopology without a known input is visited again only when it gets one.
-        let mut visits = BTreeSet::from_iter((0..order.len()).map(|position| (0, position)));
+        let mut visits = (0..order.len()).map(|position| (0, position)).collect_set();
         let mut is_done = vec![false; order.len()];
         while let Some((pass, position)) = visits.pop_first() {
             let subtopology = &subtopologies[order[position]];
@@ -147,7 +148,7 @@ impl<'a> Counts<'a> {
         topology: &'a Topology,
     ) -> Result<Vec<CreatableTopic<'static>>, String> {
         let read = topology.subtopologies().iter().flat_map(|it| &it.repartition_source_topics);
-        let fixed = BTreeSet::from_iter(read.map(|it| it.partitions).filter(|count| *count > 0));
+        let fixed = read.map(|it| it.partitions).filter(|count| *count > 0).collect_set();
         let common_fixed = fixed.first().copied().filter(|_| fixed.len() == 1);
         for index in visiting_order(topology) {
             let subtopology = &topology.subtopologies()[index];
@@ -194,7 +195,7 @@ impl<'a> Counts<'a> {
         let fixed = || repartitioned.iter().filter(|topic| topic.partitions > 0);
         let sources =
             group.source_topics.iter().filter_map(|it| at(&subtopology.source_topics, *it));
-        let mut deciding: BTreeMap<_, _> = sources.map(|name| (name, self.of(name))).collect();
+        let mut deciding = sources.map(|name| (name, self.of(name))).collect_map();
         if deciding.is_empty() {
             deciding.extend(fixed().map(|topic| (&topic.name, topic.partitions)));
         }

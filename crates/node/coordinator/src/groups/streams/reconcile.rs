@@ -1,6 +1,8 @@
 //! A member's next step towards its target: it first gives up tasks, and then gets those that no
 //! other member holds. It keeps a standby task until that becomes active, so its state stays warm.
 
+use protocol::Collect;
+
 use super::tasks::{Role, Task, Tasks};
 use super::{CurrentAssignment, Member, MemberState, StreamsGroup};
 use crate::names::MemberId;
@@ -22,7 +24,7 @@ impl StreamsGroup {
         let target = self.target_of(id);
         let is_released = |task: &&(Role, Task)| self.is_released(id, member, task);
         let mut granted: Tasks =
-            target.difference(&current.assigned).filter(is_released).cloned().collect();
+            target.difference(&current.assigned).filter(is_released).cloned().collect_set();
         let mut assigned = &current.assigned & target;
         let is_complete = assigned.len() + granted.len() == target.len();
         let (mut revoking, mut promoted) = (Tasks::new(), Tasks::new());
@@ -56,7 +58,7 @@ impl StreamsGroup {
             let is_new = !current.assigned.contains(held);
             (task.clone(), if is_new { epoch } else { current.since[task] })
         });
-        let since = since.collect();
+        let since = since.collect_map();
         Some(CurrentAssignment {
             epoch,
             previous_epoch: current.epoch,

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::Collect;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::streams_group_heartbeat_response::Status;
 use protocol::generated::{
@@ -89,7 +90,7 @@ impl SoftState {
                 let offsets =
                     tasks::offsets(reported).filter(|(task, _)| partitioning.has_task(task));
                 self.offsets.entry(heartbeat.member_id.clone()).or_default()[index] =
-                    offsets.collect();
+                    offsets.collect_map();
             }
         }
     }

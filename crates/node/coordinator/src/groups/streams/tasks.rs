@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use protocol::generated::StreamsGroupHeartbeatRequest;
 use protocol::generated::group::{
     StreamsGroupCurrentMemberAssignmentValue, StreamsGroupTargetAssignmentMemberValue,
@@ -38,15 +39,19 @@ const ROLES: [Role; 3] = [Role::Active, Role::Standby, Role::Warmup];
 /// Reads the three lists of any message.
 macro_rules! from_lists {
     ($lists:expr) => {
-        Tasks::from_iter(ROLES.into_iter().zip($lists).flat_map(|(role, list)| {
-            list.iter().flat_map(move |entry| {
-                let subtopology = SubtopologyId::from(&*entry.subtopology_id);
-                let tasks = entry.partitions.iter();
-                tasks.map(move |&partition| {
-                    (role, Task { subtopology: subtopology.clone(), partition })
+        ROLES
+            .into_iter()
+            .zip($lists)
+            .flat_map(|(role, list)| {
+                list.iter().flat_map(move |entry| {
+                    let subtopology = SubtopologyId::from(&*entry.subtopology_id);
+                    let tasks = entry.partitions.iter();
+                    tasks.map(move |&partition| {
+                        (role, Task { subtopology: subtopology.clone(), partition })
+                    })
                 })
             })
-        }))
+            .collect_set()
     };
 }
 

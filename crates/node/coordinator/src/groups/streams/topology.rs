@@ -6,12 +6,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::ErrorCode;
 use protocol::generated::group::StreamsGroupTopologyValue;
 use protocol::generated::group::streams_group_topology_value::{
     CopartitionGroup, Subtopology, TopicConfig, TopicInfo,
 };
 use protocol::generated::streams_group_heartbeat_request as request;
+use protocol::{Collect, ErrorCode};
 
 use crate::groups::modern::error::GroupError;
 
@@ -31,7 +31,7 @@ impl Topology {
         let readers = record.subtopologies.iter().enumerate();
         let readers =
             readers.flat_map(|(index, it)| inputs(it).map(move |name| (name.to_owned(), index)));
-        Self { readers: readers.collect(), record }
+        Self { readers: readers.collect_map(), record }
     }
 
     pub(super) fn of_request(topology: &request::Topology<'_>) -> Result<Self, GroupError> {
@@ -64,7 +64,7 @@ impl Topology {
     /// The source topics and the internal topics.
     pub(super) fn required_topics(&self) -> BTreeSet<&str> {
         let changelogs = self.subtopologies().iter().flat_map(|it| &it.state_changelog_topics);
-        self.readers.keys().chain(changelogs.map(|it| &it.name)).map(String::as_str).collect()
+        self.readers.keys().chain(changelogs.map(|it| &it.name)).map(String::as_str).collect_set()
     }
 
     fn check(&self) -> Result<(), String> {

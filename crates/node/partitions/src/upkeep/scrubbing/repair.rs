@@ -11,6 +11,7 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::ids::{BrokerId, Offset};
 use protocol::records::BatchHeader;
 use replica::{AbortedRange, AuditScope, CopyRefusal, Gaps, Isolation, RangeCopy, RepairAudit};
@@ -72,7 +73,7 @@ impl Repair<'_> {
         let repair = repair.ok_or(ScrubError::Aborted)??;
         let replicas =
             sources::other_replicas(self.partition).into_iter().map(|(broker, _)| broker);
-        let mut sources: Sources = replicas.map(|broker| (broker, None)).collect();
+        let mut sources: Sources = replicas.map(|broker| (broker, None)).collect_map();
         let (mut replacements, mut size) = (Vec::new(), 0);
         let deadline_ms = scrubber.monotonic_ms() + COPY_MS_MAX;
         for range in &damaged.ranges {

@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use metadata::controller::DAMAGE_REPORT_INTERVAL_MS;
+use protocol::Collect;
 use protocol::generated::AssignReplicasToDirsRequest;
 use protocol::generated::assign_replicas_to_dirs_request::DamageReport;
 
@@ -21,7 +22,7 @@ pub(super) async fn run(scrubber: &Scrubber, controller: &ControllerChannel) {
 async fn report(scrubber: &Scrubber, controller: &ControllerChannel) {
     let damaged: BTreeSet<_> = {
         let checkpoint = scrubber.checkpoint.lock().await;
-        checkpoint.damaged.iter().map(|it| (it.topic_id, it.partition)).collect()
+        checkpoint.damaged.iter().map(|it| (it.topic_id, it.partition)).collect_set()
     };
     if damaged.is_empty() {
         return scrubber.damage_found.notified().await;

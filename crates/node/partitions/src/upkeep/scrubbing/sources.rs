@@ -6,12 +6,12 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::generated::fetch_request::{FetchPartition, FetchTopic};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::ids::{BrokerId, Offset};
 use protocol::records::BatchHeader;
 use protocol::wire::Records;
+use protocol::{Collect, ErrorCode};
 use replica::{CopyRefusal, Isolation};
 use storage::log::ReadRequest;
 use tokio::time::timeout;
@@ -84,7 +84,7 @@ pub(super) async fn fetch(
         Some(Records::External { .. }) | None => Vec::new(),
     };
     let aborted = data.aborted_transactions.iter().flatten();
-    let aborted = aborted.map(|it| (it.producer_id, Offset(it.first_offset))).collect();
+    let aborted = aborted.map(|it| (it.producer_id, Offset(it.first_offset))).collect_set();
     Ok(Fetched { records, aborted })
 }
 

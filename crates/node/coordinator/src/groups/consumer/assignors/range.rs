@@ -6,10 +6,10 @@
 
 use std::collections::BTreeMap;
 
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 
 use super::{Assignment, Subscriptions};
-use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
+use crate::groups::topic_partition::TopicIdPartition;
 
 /// The partitions of a topic that are not assigned yet, and those who are to share them.
 struct Remaining {
@@ -35,9 +35,9 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
             let range = remaining.get_mut(topic_id).map_or(0..0, Remaining::take);
             range.map(|partition| TopicIdPartition { topic_id: *topic_id, partition })
         });
-        ((*id).clone(), partitions.collect::<PartitionSet>())
+        ((*id).clone(), partitions.collect_set())
     });
-    members.collect()
+    members.collect_map()
 }
 
 impl Remaining {

@@ -4,7 +4,6 @@
 //! Departs from Kafka in that their heartbeats also have the topics compared and the target
 //! assignment computed: in a group without members of the new protocol nobody else would.
 
-use protocol::ErrorCode;
 use protocol::generated::consumer_group_heartbeat_request::{
     ConsumerGroupHeartbeatRequest, TopicPartitions,
 };
@@ -19,6 +18,7 @@ use protocol::generated::leave_group_response::{LeaveGroupResponse, MemberRespon
 use protocol::generated::sync_group_request::SyncGroupRequest;
 use protocol::generated::sync_group_response::SyncGroupResponse;
 use protocol::time::Now;
+use protocol::{Collect, ErrorCode};
 
 use crate::groups::classic::ClassicGroup;
 use crate::groups::consumer::ConsumerGroup;
@@ -69,7 +69,7 @@ impl Coordinator {
         request: &JoinGroupRequest,
     ) -> Option<(Draft, MemberId)> {
         let instance_id = request.group_instance_id.as_deref()?;
-        let names = request.protocols.iter().map(|offered| offered.name.as_str()).collect();
+        let names = request.protocols.iter().map(|offered| offered.name.as_str()).collect_set();
         let group = self.uncommitted.consumer_group(id.as_str())?;
         let (member_id, member) = group.find_member("", Some(instance_id)).ok()?;
         let may_join = request.member_id.is_empty()
@@ -192,7 +192,7 @@ impl Coordinator {
         group: &ConsumerGroup,
     ) -> Result<&'a JoinGroupRequestProtocol, ErrorCode> {
         let config = &self.consumer_groups.config;
-        let names = request.protocols.iter().map(|offered| offered.name.as_str()).collect();
+        let names = request.protocols.iter().map(|offered| offered.name.as_str()).collect_set();
         let can_join = (config.can_upgrade || config.can_downgrade)
             && request.protocol_type == ClassicGroup::CONSUMER_PROTOCOL_TYPE
             && group.supports_one_of(&names);

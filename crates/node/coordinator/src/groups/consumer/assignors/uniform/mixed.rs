@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 
 use crate::groups::consumer::assignors::{Assignment, Subscriptions};
 use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
@@ -26,7 +26,7 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
     balance.assign_rest(&topics);
     while topics.iter().map(|topic_id| balance.level(topic_id)).sum::<usize>() > 0 {}
     let ids = balance.ids.into_iter().cloned();
-    ids.zip(balance.partitions).collect()
+    ids.zip(balance.partitions).collect_map()
 }
 
 impl<'a> Balance<'a> {
@@ -45,7 +45,7 @@ impl<'a> Balance<'a> {
                     && partition_count.is_some_and(|count| (0..count).contains(&each.partition))
                     && taken.insert(**each)
             });
-            partitions.push(kept.copied().collect());
+            partitions.push(kept.copied().collect_set());
         }
         let ids = subscriptions.members.keys().copied().collect();
         Self { subscriptions, ids, partitions, subscribers }
@@ -66,7 +66,7 @@ impl<'a> Balance<'a> {
     }
 
     fn assign_rest(&mut self, topics: &[Uuid]) {
-        let taken: PartitionSet = self.partitions.iter().flatten().copied().collect();
+        let taken: PartitionSet = self.partitions.iter().flatten().copied().collect_set();
         for topic_id in topics {
             let subscribers = self.by_load(topic_id);
             let mut loads = self.loads(&subscribers);
@@ -126,7 +126,7 @@ impl<'a> Balance<'a> {
     /// between equal ones.
     fn loads(&self, subscribers: &[usize]) -> BTreeSet<(usize, usize)> {
         let loads = subscribers.iter().map(|index| self.partitions[*index].len());
-        loads.enumerate().map(|(rank, load)| (load, rank)).collect()
+        loads.enumerate().map(|(rank, load)| (load, rank)).collect_set()
     }
 
     fn partition_count(&self, topic_id: &Uuid) -> i32 {

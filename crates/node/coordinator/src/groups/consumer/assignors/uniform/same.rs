@@ -1,6 +1,8 @@
 //! Members that all subscribe to the same topics: their numbers of partitions differ by one at
 //! most.
 
+use protocol::Collect;
+
 use crate::groups::consumer::assignors::{Assignment, Subscriptions};
 use crate::groups::topic_partition::{PartitionSet, TopicIdPartition};
 
@@ -14,13 +16,13 @@ pub(super) fn assign(subscriptions: &Subscriptions<'_>) -> Assignment {
         .flat_map(|(topic_id, count)| {
             (0..*count).map(|partition| TopicIdPartition { topic_id: *topic_id, partition })
         })
-        .collect();
+        .collect_set();
     let share = unassigned.len() / member_count;
     let extra_count = unassigned.len() % member_count;
     let mut assignment = Assignment::new();
     for (id, member) in &subscriptions.members {
         let kept = member.assigned.iter().filter(|partition| unassigned.remove(partition));
-        assignment.insert((*id).clone(), kept.copied().collect());
+        assignment.insert((*id).clone(), kept.copied().collect_set());
     }
     let with_extra = members_with_extra(&assignment, share, extra_count);
     let quotas = with_extra.into_iter().map(|has_extra| share + usize::from(has_extra));
