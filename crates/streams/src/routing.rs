@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 
 use client::TopicPartition;
+use protocol::Collect;
 
 use crate::error::{Error, ErrorKind, Result};
 use crate::group::Hosts;
@@ -85,7 +86,7 @@ impl Routes {
                 store.partition_count = store.partition_count.max(counts[topic]);
             }
         }
-        let endpoints: BTreeSet<_> = active.keys().chain(standby.keys()).collect();
+        let endpoints = active.keys().chain(standby.keys()).collect_set();
         let instances = endpoints.into_iter().map(|endpoint| {
             let mut add = |hosts: &Hosts, set_host: fn(&mut KeyMetadata, HostInfo)| {
                 let inputs = hosts.get(endpoint).cloned().unwrap_or_default();

@@ -5,6 +5,7 @@
 
 use std::borrow::Cow;
 
+use protocol::Collect;
 use protocol::generated::create_acls_request::AclCreation;
 use protocol::generated::delete_acls_request::DeleteAclsFilter;
 use protocol::generated::delete_acls_response::DeleteAclsFilterResult;
@@ -47,7 +48,7 @@ impl Admin {
             let results = response.decode()?.results.into_iter();
             let outcomes =
                 results.map(|it| Error::check(it.error_code, it.error_message.as_deref()));
-            Ok(acls.iter().cloned().zip(outcomes).collect())
+            Ok(acls.iter().cloned().zip(outcomes).collect_map())
         };
         let call = Call::change("createAcls").served_by_controllers();
         let items = self.broker_or_active_controller().for_all(acls.iter().cloned());
@@ -116,7 +117,11 @@ impl Admin {
             let request = DeleteAclsRequest { filters: filters.iter().map(wire_filter).collect() };
             let response = attempt.send(&request, 3).await?;
             let response = response.decode()?;
-            Ok(filters.iter().cloned().zip(response.filter_results.iter().map(deleted)).collect())
+            Ok(filters
+                .iter()
+                .cloned()
+                .zip(response.filter_results.iter().map(deleted))
+                .collect_map())
         };
         let call = Call::change("deleteAcls").served_by_controllers();
         let items = self.broker_or_active_controller().for_all(filters.iter().cloned());

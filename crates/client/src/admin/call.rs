@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ErrorCode;
+use protocol::{Collect, ErrorCode};
 
 use crate::{CoordinatorKind, Error, ErrorKind, TopicPartition};
 
@@ -58,7 +58,7 @@ pub(super) struct Failure {
 impl Route {
     /// The items of a call that all have this destination.
     pub(super) fn for_all<K: Ord>(&self, keys: impl IntoIterator<Item = K>) -> BTreeMap<K, Self> {
-        keys.into_iter().map(|key| (key, self.clone())).collect()
+        keys.into_iter().map(|key| (key, self.clone())).collect_map()
     }
 
     pub(super) fn coordinator_key(&self) -> Option<(CoordinatorKind, &str)> {

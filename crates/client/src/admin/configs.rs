@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ApiKey;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::describe_configs_response::DescribeConfigsResourceResult;
 use protocol::generated::incremental_alter_configs_request::{
@@ -11,6 +10,7 @@ use protocol::generated::incremental_alter_configs_request::{
 use protocol::generated::{
     DescribeConfigsRequest, IncrementalAlterConfigsRequest, ListConfigResourcesRequest,
 };
+use protocol::{ApiKey, Collect};
 
 use super::call::{Call, Route};
 use super::retry::Attempt;
@@ -246,14 +246,14 @@ impl Admin {
                 let outcome = Error::check(result.error_code, result.error_message.as_deref());
                 Some((key, outcome.map(|()| entries_of(result.configs))))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = resources.iter().map(|resource| {
             let route = resource.node().unwrap_or_else(|| self.broker_or_active_controller());
             (resource.clone(), route)
         });
         let call = Call::idempotent("describeConfigs").served_by_controllers();
-        self.call_each(call, items.collect(), send).await
+        self.call_each(call, items.collect_map(), send).await
     }
 
     /// Changes configurations, each as a whole or not at all.
@@ -291,7 +291,7 @@ impl Admin {
                 let key = ConfigResource::of_response(result.resource_type, &result.resource_name)?;
                 Some((key, Error::check(result.error_code, result.error_message.as_deref())))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = changes.iter().map(|(resource, _)| {
             // A broker validates its own values first. Among controllers only loggers are local.
@@ -300,7 +300,7 @@ impl Admin {
             (resource.clone(), resource.node().filter(|_| is_local).unwrap_or(Route::Controller))
         });
         let call = Call::change("incrementalAlterConfigs").served_by_controllers();
-        self.call_each(call, items.collect(), send).await
+        self.call_each(call, items.collect_map(), send).await
     }
 
     /// The sorted names of the resources of a type that have a configuration (KIP-1142).

@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ApiKey;
 use protocol::generated::update_features_request::FeatureUpdateKey;
 use protocol::generated::{ApiVersionsRequest, UpdateFeaturesRequest};
+use protocol::{ApiKey, Collect};
 
 use super::call::{Call, Route};
 use super::retry::Attempt;
@@ -61,10 +61,10 @@ impl Admin {
             Ok(FeatureMetadata {
                 supported: supported
                     .map(|it| (it.name.into_owned(), (it.min_version, it.max_version)))
-                    .collect(),
+                    .collect_map(),
                 finalized: finalized
                     .map(|it| (it.name.into_owned(), it.max_version_level))
-                    .collect(),
+                    .collect_map(),
                 epoch: Some(response.finalized_features_epoch).filter(|epoch| *epoch >= 0),
             })
         };
@@ -100,7 +100,8 @@ impl Admin {
             let response = response.decode()?;
             Error::check(response.error_code, response.error_message.as_deref())?;
             // From version 2 on, the response lists no features.
-            let mut outcomes: Outcomes<_> = names.iter().map(|it| (it.clone(), Ok(()))).collect();
+            let mut outcomes: Outcomes<_> =
+                names.iter().map(|it| (it.clone(), Ok(()))).collect_map();
             outcomes.extend(response.results.into_iter().map(|it| {
                 (it.feature.into_owned(), Error::check(it.error_code, it.error_message.as_deref()))
             }));

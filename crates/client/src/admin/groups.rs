@@ -8,7 +8,7 @@ use protocol::generated::{
     ListGroupsRequest, consumer_group_describe_response as modern,
     describe_groups_response as classic,
 };
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, Collect, ErrorCode};
 
 use super::call::{Call, Route};
 use super::retry::{Attempt, missing_item};
@@ -174,7 +174,7 @@ impl Admin {
             let outcomes = response.decode()?.results.into_iter().map(|it| {
                 (it.group_id.into_owned(), Error::check(it.error_code, it.error_message.as_deref()))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let call = Call::change("deleteConsumerGroups(api=FIND_COORDINATOR)");
         self.call_each(call, routed(ids), send).await
@@ -216,7 +216,7 @@ impl Admin {
 
 pub(super) fn routed(ids: &[impl AsRef<str>]) -> BTreeMap<String, Route> {
     let ids = ids.iter().map(|id| id.as_ref().to_owned());
-    ids.map(|id| (id.clone(), Route::GroupCoordinator(id))).collect()
+    ids.map(|id| (id.clone(), Route::GroupCoordinator(id))).collect_map()
 }
 
 async fn list(attempt: Attempt, types: &[GroupType], states: &[&str]) -> Result<Vec<GroupListing>> {

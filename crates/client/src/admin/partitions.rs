@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::topic::TopicName;
 
 use super::call::Route;
@@ -11,7 +12,7 @@ use crate::{Error, ErrorKind, Result, TopicPartition};
 pub(super) fn to_leaders<'a>(
     partitions: impl IntoIterator<Item = &'a TopicPartition>,
 ) -> BTreeMap<TopicPartition, Route> {
-    partitions.into_iter().map(|it| (it.clone(), Route::Leader(it.clone()))).collect()
+    partitions.into_iter().map(|it| (it.clone(), Route::Leader(it.clone()))).collect_map()
 }
 
 /// A partition in a response. Each one copies the name, so a long name would multiply the size of

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::fmt;
 
 use net::transport::Address;
-use protocol::Uuid;
 use protocol::generated::add_raft_voter_request::Listener;
 use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
 use protocol::generated::describe_quorum_response::ReplicaState;
@@ -12,6 +11,7 @@ use protocol::generated::{
     AddRaftVoterRequest, DescribeQuorumRequest, DescribeQuorumResponse, RemoveRaftVoterRequest,
 };
 use protocol::topic::METADATA_TOPIC;
+use protocol::{Collect, Uuid};
 
 use super::Admin;
 use super::call::Call;
@@ -95,7 +95,7 @@ impl QuorumInfo {
             high_watermark: partition.high_watermark,
             voters: partition.current_voters.iter().map(replica_of).collect(),
             observers: partition.observers.iter().map(replica_of).collect(),
-            endpoints: endpoints.collect(),
+            endpoints: endpoints.collect_map(),
         })
     }
 }

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::generated::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use protocol::generated::describe_client_quotas_request::ComponentData;
 use protocol::generated::{AlterClientQuotasRequest, DescribeClientQuotasRequest};
@@ -33,7 +34,9 @@ pub type QuotaOp = (String, Option<f64>);
 
 impl<T: Into<String>, N: Into<String>> FromIterator<(T, Option<N>)> for ClientQuotaEntity {
     fn from_iter<I: IntoIterator<Item = (T, Option<N>)>>(parts: I) -> Self {
-        Self(parts.into_iter().map(|(part, name)| (part.into(), name.map(Into::into))).collect())
+        Self(
+            parts.into_iter().map(|(part, name)| (part.into(), name.map(Into::into))).collect_map(),
+        )
     }
 }
 
@@ -73,9 +76,9 @@ impl Admin {
             let entries = response.entries.into_iter().flatten().map(|entry| {
                 let parts = entry.entity.into_iter().map(|it| (it.entity_type, it.entity_name));
                 let values = entry.values.into_iter().map(|it| (it.key.into_owned(), it.value));
-                (parts.collect(), values.collect())
+                (parts.collect(), values.collect_map())
             });
-            Ok(entries.collect())
+            Ok(entries.collect_map())
         };
         self.call(Call::idempotent("describeClientQuotas"), Route::Any, send).await
     }
@@ -95,7 +98,7 @@ impl Admin {
                 let parts = entry.entity.into_iter().map(|it| (it.entity_type, it.entity_name));
                 (parts.collect(), outcome)
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = Route::Controller.for_all(changes.keys().cloned());
         self.call_each(Call::change("alterClientQuotas"), items, send).await

@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use protocol::Collect;
 use protocol::generated::DescribeGroupsRequest;
 use protocol::generated::describe_groups_response as response;
 
@@ -57,7 +58,7 @@ impl Admin {
                 let outcome = Error::check(group.error_code, None).map(|()| history);
                 (group.group_id.into_owned(), outcome)
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let call = Call::idempotent("describeGroups(api=FIND_COORDINATOR)");
         self.call_each(call, routed(ids), send).await

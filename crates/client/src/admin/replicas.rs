@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ErrorCode;
 use protocol::generated::alter_partition_reassignments_request::{
     ReassignablePartition, ReassignableTopic,
 };
@@ -17,6 +16,7 @@ use protocol::generated::{
     AlterPartitionReassignmentsRequest, AlterReplicaLogDirsRequest, DescribeLogDirsRequest,
     ElectLeadersRequest, ListPartitionReassignmentsRequest, ListPartitionReassignmentsResponse,
 };
+use protocol::{Collect, ErrorCode};
 
 use super::call::{Call, Route};
 use super::partitions;
@@ -225,7 +225,11 @@ impl Admin {
             if encoded.version() < 3 && response.results.is_empty() {
                 return Err(Error::broker(ErrorCode::CLUSTER_AUTHORIZATION_FAILED, None));
             }
-            Ok(response.results.iter().map(|it| (it.log_dir.to_string(), log_dir_of(it))).collect())
+            Ok(response
+                .results
+                .iter()
+                .map(|it| (it.log_dir.to_string(), log_dir_of(it)))
+                .collect_map())
         };
         self.call_nodes(Call::idempotent("describeLogDirs"), broker_ids, send).await
     }
@@ -260,7 +264,7 @@ impl Admin {
             }
             Ok(outcomes)
         };
-        let items = paths.keys().map(|it| (it.clone(), Route::Node(it.0))).collect();
+        let items = paths.keys().map(|it| (it.clone(), Route::Node(it.0))).collect_map();
         self.call_each(Call::change("alterReplicaLogDirs"), items, send).await
     }
 }

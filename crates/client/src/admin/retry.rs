@@ -11,9 +11,9 @@ use std::sync::{Mutex, PoisonError};
 use std::time::Duration;
 
 use net::BoxFuture;
-use protocol::ErrorCode;
 use protocol::api_key::Request;
 use protocol::sync::lock;
+use protocol::{Collect, ErrorCode};
 use tokio::time::{Instant, sleep_until, timeout_at};
 
 use super::call::{Call, Failure, Route};
@@ -251,7 +251,7 @@ impl Run<'_> {
 }
 
 fn to_nodes(ids: &[i32]) -> BTreeMap<i32, Route> {
-    ids.iter().map(|id| (*id, Route::Node(*id))).collect()
+    ids.iter().map(|id| (*id, Route::Node(*id))).collect_map()
 }
 
 fn select<K: Clone>(keys: &[K], indexes: &[usize]) -> Vec<K> {

@@ -4,6 +4,7 @@
 
 use std::num::NonZeroU32;
 
+use protocol::Collect;
 use protocol::generated::alter_user_scram_credentials_request::{
     ScramCredentialDeletion, ScramCredentialUpsertion,
 };
@@ -111,7 +112,7 @@ impl Admin {
                 let outcome = Error::check(result.error_code, result.error_message.as_deref());
                 (result.user.to_string(), outcome.map(|()| infos.collect()))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         self.call(Call::idempotent("describeUserScramCredentials"), Route::Any, send).await
     }
@@ -143,7 +144,7 @@ impl Admin {
             let outcomes = response.decode()?.results.into_iter().map(|it| {
                 (it.user.into_owned(), Error::check(it.error_code, it.error_message.as_deref()))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = Route::Controller.for_all(changes.iter().map(|change| change.user.clone()));
         self.call_each(Call::change("alterUserScramCredentials"), items, send).await

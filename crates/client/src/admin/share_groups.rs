@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::generated::alter_share_group_offsets_request::{
     AlterShareGroupOffsetsRequestPartition, AlterShareGroupOffsetsRequestTopic,
 };
@@ -119,7 +120,7 @@ impl Admin {
                     Error::check(it.error_code, it.error_message.as_deref()),
                 )
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let names = topics.iter().map(|name| name.as_ref().to_owned());
         let items = Route::GroupCoordinator(group_id.to_owned()).for_all(names);
@@ -137,7 +138,7 @@ async fn describe(
     let request = ShareGroupDescribeRequest { group_ids, ..Default::default() };
     let response = attempt.send(&request, 1).await?;
     let groups = response.decode()?.groups.into_iter();
-    Ok(groups.map(|group| (group.group_id.to_string(), decode(group, coordinator))).collect())
+    Ok(groups.map(|group| (group.group_id.to_string(), decode(group, coordinator))).collect_map())
 }
 
 fn decode(group: DescribedGroup<'_>, coordinator: &Node) -> Result<ConsumerGroupDescription> {

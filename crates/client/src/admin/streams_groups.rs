@@ -3,6 +3,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use protocol::api_key::ApiKey;
 use protocol::generated::streams_group_describe_response::{
     Assignment, DescribedGroup, TopicInfo, TopologyDescriptionNode,
@@ -60,7 +61,7 @@ impl Admin {
     ) -> Outcomes<String, ConsumerGroupDescription> {
         let send = |attempt, ids| describe(attempt, ids, false);
         let described = self.call_each(Call::idempotent(DESCRIBE), routed(ids), send).await;
-        described.into_iter().map(|(id, outcome)| (id, outcome.map(|it| it.group))).collect()
+        described.into_iter().map(|(id, outcome)| (id, outcome.map(|it| it.group))).collect_map()
     }
 
     /// As [`Self::describe_streams_groups`], with topologies and tasks.
@@ -115,7 +116,7 @@ async fn describe(
     };
     let response = attempt.send(&request, version).await?;
     let groups = response.decode()?.groups.into_iter();
-    Ok(groups.map(|group| (group.group_id.to_string(), decode(group, coordinator))).collect())
+    Ok(groups.map(|group| (group.group_id.to_string(), decode(group, coordinator))).collect_map())
 }
 
 fn decode(group: DescribedGroup<'_>, coordinator: &Node) -> Result<StreamsGroupDescription> {
@@ -157,7 +158,7 @@ fn decode(group: DescribedGroup<'_>, coordinator: &Node) -> Result<StreamsGroupD
 fn tasks_of(assignment: &Assignment<'_>) -> Tasks {
     let lists = [&assignment.active_tasks, &assignment.standby_tasks, &assignment.warmup_tasks];
     let [active, standby, warmup] = lists.map(|list| {
-        list.iter().flat_map(|it| Task::all(&it.subtopology_id, &it.partitions)).collect()
+        list.iter().flat_map(|it| Task::all(&it.subtopology_id, &it.partitions)).collect_set()
     });
     Tasks { active, standby, warmup }
 }
@@ -175,9 +176,13 @@ fn topology_of(group: &DescribedGroup<'_>) -> Topology {
     for it in group.topology.iter().flat_map(|it| it.subtopologies.iter().flatten()) {
         let subtopology = Subtopology {
             source_topics: names(&it.source_topics),
-            repartition_source_topics: it.repartition_source_topics.iter().map(topic_of).collect(),
+            repartition_source_topics: it
+                .repartition_source_topics
+                .iter()
+                .map(topic_of)
+                .collect_map(),
             repartition_sink_topics: names(&it.repartition_sink_topics),
-            changelog_topics: it.state_changelog_topics.iter().map(topic_of).collect(),
+            changelog_topics: it.state_changelog_topics.iter().map(topic_of).collect_map(),
             ..Subtopology::default()
         };
         topology.subtopologies.insert(it.subtopology_id.to_string(), subtopology);
@@ -199,7 +204,7 @@ fn topic_of(topic: &TopicInfo<'_>) -> (String, InternalTopic) {
     let configs = topic.topic_configs.iter().map(|it| (it.key.to_string(), it.value.to_string()));
     (
         topic.name.to_string(),
-        InternalTopic { partitions, replication_factor, configs: configs.collect() },
+        InternalTopic { partitions, replication_factor, configs: configs.collect_map() },
     )
 }
 
@@ -213,5 +218,5 @@ fn node_of(node: &TopologyDescriptionNode<'_>) -> TopologyNode {
 }
 
 fn names(names: &[Cow<'_, str>]) -> BTreeSet<String> {
-    names.iter().map(ToString::to_string).collect()
+    names.iter().map(ToString::to_string).collect_set()
 }

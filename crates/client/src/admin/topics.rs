@@ -16,7 +16,7 @@ use protocol::generated::{
     CreatePartitionsRequest, CreateTopicsRequest, DeleteTopicsRequest,
     DescribeTopicPartitionsRequest,
 };
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, Collect, ErrorCode, Uuid};
 
 use super::call::{Call, Route};
 use super::retry::Attempt;
@@ -150,7 +150,7 @@ impl Admin {
     /// ```
     #[must_use = "each item may have failed"]
     pub async fn create_topics(&self, topics: &[NewTopic]) -> Outcomes<String> {
-        let topics: &BTreeMap<_, _> = &topics.iter().map(|it| (it.name.clone(), it)).collect();
+        let topics: &BTreeMap<_, _> = &topics.iter().map(|it| (it.name.clone(), it)).collect_map();
         let send = |attempt: Attempt, names: Vec<String>| async move {
             let request = CreateTopicsRequest {
                 topics: names.iter().map(|name| topics[name].to_request()).collect(),
@@ -163,7 +163,7 @@ impl Admin {
             let outcomes = response.topics.into_iter().map(|it| {
                 (it.name.into_owned(), Error::check(it.error_code, it.error_message.as_deref()))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = Route::Controller.for_all(topics.keys().cloned());
         self.call_each(Call::change("createTopics"), items, send).await
@@ -188,7 +188,7 @@ impl Admin {
                 let outcome = Error::check(it.error_code, it.error_message.as_deref());
                 (it.name.unwrap_or_default().into_owned(), outcome)
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = Route::Controller.for_all(names.iter().map(|name| name.as_ref().to_owned()));
         self.call_each(Call::change("deleteTopics"), items, send).await
@@ -197,7 +197,8 @@ impl Admin {
     /// Adds partitions to topics.
     #[must_use = "each item may have failed"]
     pub async fn create_partitions(&self, partitions: &[NewPartitions]) -> Outcomes<String> {
-        let topics: &BTreeMap<_, _> = &partitions.iter().map(|it| (it.topic.clone(), it)).collect();
+        let topics: &BTreeMap<_, _> =
+            &partitions.iter().map(|it| (it.topic.clone(), it)).collect_map();
         let send = |attempt: Attempt, names: Vec<String>| async move {
             let request = CreatePartitionsRequest {
                 topics: names.iter().map(|name| topics[name].to_request()).collect(),
@@ -210,7 +211,7 @@ impl Admin {
             let outcomes = response.results.into_iter().map(|it| {
                 (it.name.into_owned(), Error::check(it.error_code, it.error_message.as_deref()))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = Route::Controller.for_all(topics.keys().cloned());
         self.call_each(Call::change("createPartitions"), items, send).await
@@ -275,7 +276,7 @@ impl Admin {
             };
             (name.to_owned(), outcome)
         });
-        Ok(outcomes.collect())
+        Ok(outcomes.collect_map())
     }
 }
 

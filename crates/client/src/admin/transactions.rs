@@ -3,10 +3,8 @@
 //!
 //! Not the job of this module: deciding which transactions hang.
 
-use std::collections::BTreeMap;
 use std::fmt;
 
-use protocol::ErrorCode;
 use protocol::generated::describe_producers_request::TopicRequest;
 use protocol::generated::describe_producers_response::ProducerState;
 use protocol::generated::describe_transactions_response::TransactionState;
@@ -15,6 +13,7 @@ use protocol::generated::{
     DescribeProducersRequest, DescribeTransactionsRequest, InitProducerIdRequest,
     ListTransactionsRequest, WriteTxnMarkersRequest,
 };
+use protocol::{Collect, ErrorCode};
 
 use super::call::{Call, Route};
 use super::partitions::{self, to_leaders};
@@ -168,17 +167,16 @@ impl Admin {
             let outcomes = response.decode()?.transaction_states.into_iter().map(|state| {
                 (state.transactional_id.to_string(), transaction_of(state, coordinator_id))
             });
-            Ok(outcomes.collect())
+            Ok(outcomes.collect_map())
         };
         let items = ids.iter().map(|id| id.as_ref().to_owned());
-        let items: BTreeMap<_, _> =
-            items.map(|id| (id.clone(), Route::TransactionCoordinator(id))).collect();
+        let items = items.map(|id| (id.clone(), Route::TransactionCoordinator(id))).collect_map();
         let call = Call::idempotent("describeTransactions(api=FIND_COORDINATOR)");
         let outcomes = self.call_each(call, items, send).await.into_iter().map(|(id, outcome)| {
             let outcome = explained(call, outcome, |code| describe_failure(&id, code));
             (id, outcome)
         });
-        outcomes.collect()
+        outcomes.collect_map()
     }
 
     /// The producers of partitions, as their leaders know them or as one broker does.
@@ -203,7 +201,7 @@ impl Admin {
                 explained(call, outcome, |code| producers_failure(&partition, broker_id, code));
             (partition, outcome)
         });
-        outcomes.collect()
+        outcomes.collect_map()
     }
 
     /// Writes an abort marker to a partition, whatever the transaction's coordinator knows.

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::generated::MetadataRequest;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::time::{Instant, timeout, timeout_at};
 
 use super::agreement::{confirming_broker, reported_id};
@@ -52,7 +52,7 @@ impl Cluster {
     pub async fn refresh_agreed(&self, topics: &[&str]) -> Result<Arc<Metadata>> {
         let expected = Vec::from_iter(topics.iter().map(|name| (*name, Uuid::ZERO)));
         let refreshed = self.refresh(topics).await?;
-        self.confirm_topics(refreshed, &expected, topics.iter().copied().collect()).await
+        self.confirm_topics(refreshed, &expected, topics.iter().copied().collect_set()).await
     }
 
     /// Asks the followers of these partitions for their leader, and caches any later leader epoch.
@@ -71,8 +71,8 @@ impl Cluster {
         };
         let followers =
             known().flat_map(|(_, it)| it.replicas.iter().filter(|id| Some(**id) != it.leader));
-        let followers = BTreeSet::from_iter(followers.copied());
-        let names = partitions.iter().map(|it| it.topic.clone()).collect();
+        let followers = followers.copied().collect_set();
+        let names = partitions.iter().map(|it| it.topic.clone()).collect_set();
         let request = metadata_request(Scope::Named, &names);
         let mut exchanges = Vec::new();
         for node in followers.into_iter().filter_map(|id| cached.node(id)) {
@@ -132,7 +132,8 @@ impl Cluster {
         if unexpected.is_empty() {
             return Ok(refreshed);
         }
-        let names: BTreeSet<String> = expected.iter().map(|(name, _)| (*name).to_owned()).collect();
+        let names: BTreeSet<String> =
+            expected.iter().map(|(name, _)| (*name).to_owned()).collect_set();
         let request = metadata_request(Scope::Named, &names);
         let mut exchanges = Vec::new();
         for node in refreshed.nodes() {
@@ -202,5 +203,5 @@ fn unexpected_topics<'a>(metadata: &Metadata, expected: &[(&'a str, Uuid)]) -> B
     let unexpected = expected.iter().filter(|(name, id)| {
         !id.is_zero() && reported_id(metadata, name).is_some_and(|reported| reported != *id)
     });
-    unexpected.map(|(name, _)| *name).collect()
+    unexpected.map(|(name, _)| *name).collect_set()
 }

@@ -7,14 +7,13 @@
 //! - The cost of an update is proportional to the response, not to the cache; snapshots share
 //!   their maps.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use imbl::OrdMap;
 use net::transport::Address;
 use protocol::generated::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 use protocol::generated::{DescribeClusterResponse, MetadataResponse};
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::time::Instant;
 
 use crate::error::{Error, ErrorKind, Result, Severity};
@@ -230,7 +229,7 @@ impl Metadata {
             self.with_nodes(response.cluster_id.as_deref(), response.controller_id, nodes);
         let named = || response.topics.iter().filter_map(|it| Some((it.name.as_deref()?, it)));
         if is_complete {
-            let listed: BTreeSet<_> = named().map(|(name, _)| name).collect();
+            let listed = named().map(|(name, _)| name).collect_set();
             for name in self.topics.keys().filter(|name| !listed.contains(&***name)) {
                 next.remove(name);
             }

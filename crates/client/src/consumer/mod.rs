@@ -32,6 +32,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Interval, MissedTickBehavior, interval};
@@ -182,7 +183,7 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub fn subscribe(&mut self, topics: impl IntoIterator<Item = impl Into<String>>) -> Result<()> {
-        let topics: BTreeSet<String> = topics.into_iter().map(Into::into).collect();
+        let topics: BTreeSet<String> = topics.into_iter().map(Into::into).collect_set();
         topics.iter().try_for_each(|topic| validate_name(topic))?;
         self.prepare_subscription(self.settings.creates_topics)?;
         self.set_subscription(topics, None);
@@ -252,7 +253,7 @@ impl Consumer {
     /// # Ok(()) }
     /// ```
     pub fn assign(&mut self, partitions: impl IntoIterator<Item = TopicPartition>) -> Result<()> {
-        let partitions: Partitions = partitions.into_iter().collect();
+        let partitions: Partitions = partitions.into_iter().collect_set();
         partitions.iter().try_for_each(|partition| validate_name(&partition.topic))?;
         if self.is_subscribed() || self.group.as_ref().is_some_and(Group::is_leaving) {
             return Err(mutually_exclusive());

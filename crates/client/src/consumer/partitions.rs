@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::future::poll_fn;
 use std::task::Poll;
 
-use protocol::Uuid;
+use protocol::{Collect, Uuid};
 use tokio::time::{Instant, timeout};
 
 use super::{Consumer, OffsetReset, timed_out};
@@ -47,7 +47,7 @@ impl SeekTo {
 impl Consumer {
     /// The partitions that are assigned now.
     pub fn assignment(&self) -> Partitions {
-        self.reader.positions.partitions().cloned().collect()
+        self.reader.positions.partitions().cloned().collect_set()
     }
 
     /// Moves the position of a partition, and discards its buffered records.
@@ -174,7 +174,7 @@ impl Consumer {
     /// The partitions that are paused.
     pub fn paused(&self) -> Partitions {
         let positions = &self.reader.positions;
-        positions.partitions().filter(|it| positions.is_paused(it)).cloned().collect()
+        positions.partitions().filter(|it| positions.is_paused(it)).cloned().collect_set()
     }
 
     /// The offset of the next record of a partition. If the partition has no position yet, this
@@ -224,7 +224,7 @@ impl Consumer {
     pub fn positions(&self) -> BTreeMap<TopicPartition, OffsetAndMetadata> {
         let positions = &self.reader.positions;
         let of = |it: &TopicPartition| Some((it.clone(), positions.position(it)?.into()));
-        positions.partitions().filter_map(of).collect()
+        positions.partitions().filter_map(of).collect_map()
     }
 
     /// The distance from the position to the end of a partition as of its last fetch, without a

@@ -8,6 +8,7 @@ use std::task::Context;
 use std::time::Duration;
 
 use java::linear::{self, Regex};
+use protocol::Collect;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
 
@@ -63,7 +64,7 @@ impl TopicPattern {
                 }
             };
             let topics = metadata.topics().filter(|topic| includes_internal || !topic.is_internal);
-            Ok(topics.filter(|it| matches(&it.name)).map(|it| it.name.to_string()).collect())
+            Ok(topics.filter(|it| matches(&it.name)).map(|it| it.name.to_string()).collect_set())
         });
     }
 }

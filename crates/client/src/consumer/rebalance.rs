@@ -12,6 +12,7 @@ use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use protocol::Collect;
 use sync_wrapper::SyncWrapper;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
@@ -143,7 +144,7 @@ impl Consumer {
             let Poll::Ready(event) = member.poll_event(context)? else {
                 return Poll::Ready(Ok(()));
             };
-            let owned = self.reader.positions.partitions().cloned().collect();
+            let owned = self.reader.positions.partitions().cloned().collect_set();
             let is_cooperative = settings.protocol.is_cooperative();
             steps.extend(steps::follow(event, owned, is_cooperative, settings.api_timeout));
         }

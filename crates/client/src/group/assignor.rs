@@ -9,6 +9,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use crate::record::TopicPartition;
 
 /// A set of partitions.
@@ -67,7 +69,7 @@ impl Assignor {
             (instance.is_none(), instance, member.member_id.clone())
         });
         let none = members.iter().map(|member| member.member_id.clone());
-        let shares = none.map(|id| (id, Partitions::new())).collect();
+        let shares = none.map(|id| (id, Partitions::new())).collect_map();
         match self {
             Self::Range => range(&members, partitions, shares),
             Self::RoundRobin => round_robin(&members, partitions, shares),
@@ -85,7 +87,7 @@ impl Assignor {
 }
 
 fn range(members: &[Subscriber], partitions: &Partitions, mut shares: Shares) -> Shares {
-    let topics: BTreeSet<&String> = partitions.iter().map(|it| &it.topic).collect();
+    let topics: BTreeSet<&String> = partitions.iter().map(|it| &it.topic).collect_set();
     for topic in topics {
         let of_topic = partitions.iter().filter(|it| it.topic == *topic);
         let mut of_topic = of_topic.cloned();
@@ -130,7 +132,7 @@ fn claims(members: &[Subscriber], partitions: &Partitions) -> BTreeMap<TopicPart
         }
     }
     let owners = claims.into_iter();
-    owners.map(|(partition, (_, id))| (partition, id)).collect()
+    owners.map(|(partition, (_, id))| (partition, id)).collect_map()
 }
 
 fn sticky(

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, ready};
 
 use bytes::Bytes;
+use protocol::Collect;
 use tokio::sync::watch;
 use tokio::time::Instant;
 
@@ -155,7 +156,7 @@ impl PartitionAssignment {
     /// Records the topics of the members and returns their subscriptions.
     fn subscribers(&mut self, members: &[MemberSubscription]) -> Result<Vec<Subscriber>> {
         let subscribers: Vec<_> = members.iter().map(decode_subscriber).collect::<Result<_>>()?;
-        self.topics = subscribers.iter().flat_map(|it| &it.topics).cloned().collect();
+        self.topics = subscribers.iter().flat_map(|it| &it.topics).cloned().collect_set();
         Ok(subscribers)
     }
 
@@ -172,7 +173,7 @@ impl PartitionAssignment {
         let partitions = topics.flat_map(|topic| {
             topic.partitions.iter().map(|it| TopicPartition::new(&*topic.name, it.index))
         });
-        Ok(partitions.collect())
+        Ok(partitions.collect_set())
     }
 }
 

@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use protocol::api_key::ApiKey;
 use protocol::generated::ConsumerGroupHeartbeatRequest;
 use protocol::generated::consumer_group_heartbeat_request::TopicPartitions;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::sync::watch;
 
 use super::assignor::Partitions;
@@ -118,8 +118,8 @@ impl HeartbeatProtocol for ConsumerHeartbeats {
         member.update(member_epoch, interval_ms);
         if let Some(assigned) = assigned {
             let topics = assigned.topic_partitions.into_iter();
-            let topics = topics.map(|it| (it.topic_id, it.partitions.into_iter().collect()));
-            self.assigned = topics.collect();
+            let topics = topics.map(|it| (it.topic_id, it.partitions.into_iter().collect_set()));
+            self.assigned = topics.collect_map();
         }
         Ok(())
     }

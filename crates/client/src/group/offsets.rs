@@ -12,7 +12,7 @@ use protocol::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
 use protocol::generated::{MetadataResponse, OffsetCommitRequest, OffsetFetchRequest};
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, Collect, ErrorCode, Uuid};
 
 use super::assignor::Partitions;
 use super::coordinator::Coordinator;
@@ -60,7 +60,7 @@ impl Coordinator {
         let connection = self.connection().await?;
         let ids = self.existing_topics(&connection, partitions.iter()).await?;
         let topic_ids = partitions.iter().filter_map(|it| Some((it.clone(), *ids.get(&it.topic)?)));
-        let topic_ids: TopicIds = topic_ids.filter(|(_, id)| !id.is_zero()).collect();
+        let topic_ids: TopicIds = topic_ids.filter(|(_, id)| !id.is_zero()).collect_map();
         let has_ids = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)? == OFFSET_FETCH;
         let (by_id, by_name) =
             partitions.iter().cloned().partition(|it| has_ids && topic_ids.contains_key(it));
@@ -86,7 +86,7 @@ impl Coordinator {
         connection: &Connection,
         partitions: impl Iterator<Item = &TopicPartition>,
     ) -> Result<BTreeMap<String, Uuid>> {
-        let names: BTreeSet<_> = partitions.map(|partition| partition.topic.clone()).collect();
+        let names = partitions.map(|partition| partition.topic.clone()).collect_set();
         let request = metadata_request(Scope::Named, &names);
         let response = self.send_on(connection, &request, METADATA_VERSION, Duration::ZERO).await?;
         Ok(reported_ids(&names, response.decode()?))
@@ -148,7 +148,7 @@ impl Coordinator {
         let request =
             OffsetFetchRequest { groups: vec![group], require_stable: true, ..Default::default() };
         let response = self.send_on(connection, &request, OFFSET_FETCH, Duration::ZERO).await?;
-        let names = BTreeMap::from_iter(ids.iter().map(|(name, id)| (id, name.as_str())));
+        let names = ids.iter().map(|(name, id)| (id, name.as_str())).collect_map();
         for group in &response.decode()?.groups {
             self.check(group.error_code, None)?;
             for topic in &group.topics {
@@ -197,8 +197,7 @@ impl Coordinator {
                 ..OffsetCommitRequest::default()
             };
             let response = self.send_on(&connection, &request, version, Duration::ZERO).await?;
-            let names =
-                BTreeMap::from_iter(request.topics.iter().map(|it| (it.topic_id, &*it.name)));
+            let names = request.topics.iter().map(|it| (it.topic_id, &*it.name)).collect_map();
             for topic in &response.decode()?.topics {
                 let name = names.get(&topic.topic_id).filter(|_| topic.name.is_empty());
                 let name = name.copied().unwrap_or(&topic.name);
@@ -225,7 +224,7 @@ pub(crate) fn reported_ids(
     names: &BTreeSet<String>,
     response: MetadataResponse<'_>,
 ) -> BTreeMap<String, Uuid> {
-    let mut ids = BTreeMap::from_iter(names.iter().map(|name| (name.clone(), Uuid::ZERO)));
+    let mut ids = names.iter().map(|name| (name.clone(), Uuid::ZERO)).collect_map();
     for topic in response.topics {
         let name = topic.name.unwrap_or_default().into_owned();
         match topic.error_code {

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 
 use bytes::Bytes;
+use protocol::Collect;
 use protocol::generated::consumer_protocol::consumer_protocol_assignment as assignment;
 use protocol::generated::consumer_protocol::consumer_protocol_subscription as subscription;
 use protocol::topic::TopicName;
@@ -65,7 +66,7 @@ impl ConsumerSubscription {
         let message: subscription::ConsumerProtocolSubscription = decode(bytes)?;
         let owned = message.owned_partitions.into_iter().map(|it| (it.topic, it.partitions));
         Ok(Self {
-            topics: message.topics.into_iter().collect(),
+            topics: message.topics.into_iter().collect_set(),
             owned: partitions_of(owned)?,
             generation_id: message.generation_id,
             rack: message.rack_id,

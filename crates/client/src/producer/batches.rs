@@ -17,9 +17,9 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::compression::Compression;
 use protocol::records::{NewRecord, ProducerFields};
+use protocol::{Collect, ErrorCode};
 use tokio::time::Instant;
 
 use super::content::Content;
@@ -496,7 +496,7 @@ impl Batches {
 impl Request {
     /// The response in which all batches have the same result.
     pub(super) fn response(&self, result: &Result<Acknowledgement>) -> Response {
-        self.parts.iter().map(|part| (part.partition.clone(), result.clone())).collect()
+        self.parts.iter().map(|part| (part.partition.clone(), result.clone())).collect_map()
     }
 }
 

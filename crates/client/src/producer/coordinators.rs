@@ -14,7 +14,7 @@ use protocol::generated::{
     AddOffsetsToTxnRequest, AddPartitionsToTxnRequest, EndTxnRequest, InitProducerIdRequest,
     TxnOffsetCommitRequest,
 };
-use protocol::{ApiKey, ErrorCode, Uuid};
+use protocol::{ApiKey, Collect, ErrorCode, Uuid};
 
 use super::batches::ProducerEpoch;
 use super::failure;
@@ -165,7 +165,7 @@ impl Coordinators {
         let requested = partitions.iter().flat_map(|(topic, partitions)| {
             partitions.iter().map(|partition| (topic.as_str(), *partition))
         });
-        check_partitions(requested, &codes.collect())
+        check_partitions(requested, &codes.collect_map())
     }
 
     async fn commit_offsets(
@@ -176,7 +176,7 @@ impl Coordinators {
         Offsets { offsets, group, topic_ids }: &Offsets,
     ) -> Result<()> {
         let topics = commit_topics(offsets, topic_ids)?;
-        let names = BTreeMap::from_iter(topics.iter().map(|it| (it.topic_id, it.name.as_str())));
+        let names = topics.iter().map(|it| (it.topic_id, it.name.as_str())).collect_map();
         let is_by_id = version == Version::Two
             && !names.contains_key(&Uuid::ZERO)
             && connection.version(ApiKey::TxnOffsetCommit, COMMIT_BY_ID)? == COMMIT_BY_ID;
@@ -199,7 +199,7 @@ impl Coordinators {
             topic.partitions.iter().map(move |it| ((name, it.partition_index), it.error_code))
         });
         let requested = offsets.keys().map(|it| (it.topic.as_str(), it.partition));
-        check_partitions(requested, &codes.collect())?;
+        check_partitions(requested, &codes.collect_map())?;
         if is_by_id || topic_ids.is_empty() {
             return Ok(());
         }
@@ -235,7 +235,7 @@ async fn check_topic_ids(
     coordinator: &Connection,
     topics: &[OffsetCommitRequestTopic],
 ) -> Result<()> {
-    let names: BTreeSet<_> = topics.iter().map(|it| it.name.clone()).collect();
+    let names = topics.iter().map(|it| it.name.clone()).collect_set();
     let response =
         coordinator.send(&metadata_request(Scope::Named, &names), METADATA_VERSION).await?;
     let current = reported_ids(&names, response.decode()?);

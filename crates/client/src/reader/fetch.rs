@@ -3,7 +3,6 @@
 //!
 //! Not the job of this module: finding leaders, retries, and decoding records.
 
-use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -12,7 +11,7 @@ use protocol::generated::fetch_response::{AbortedTransaction, PartitionData};
 use protocol::generated::{FetchRequest, FetchResponse};
 use protocol::records::{BatchError, StoredBatch};
 use protocol::wire::Records;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 
 use crate::cluster::Connection;
 use crate::error::{Error, Result};
@@ -123,7 +122,7 @@ impl<'a> Fetch<'a> {
             let key = (topic.topic_id, &*topic.topic);
             topic.partitions.iter_mut().map(move |data| ((key, data.partition_index), data))
         });
-        let mut received: BTreeMap<_, _> = received.collect();
+        let mut received = received.collect_map();
         let mut chunks = Vec::new();
         for FetchTopic { topic, topic_id, partitions } in &self.request.topics {
             let key =

@@ -21,7 +21,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 
 use protocol::compression::Decompressor;
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::time::Instant;
 
 use super::fetched::{SEEK_PAST, unreadable};
@@ -91,7 +91,7 @@ impl Positions {
     /// Replaces the assignment. New partitions wait for [`Self::initialize`] or a seek.
     pub(crate) fn assign(&mut self, partitions: &BTreeSet<TopicPartition>, now: Instant) {
         self.partitions.retain(|known, _| partitions.contains(known));
-        let topics: BTreeSet<_> = partitions.iter().map(|partition| &partition.topic).collect();
+        let topics = partitions.iter().map(|partition| &partition.topic).collect_set();
         self.topics.retain(|name, _| topics.contains(name));
         for partition in partitions {
             let state = || PartitionState::new(Stage::Uninitialized, self.rules.reset, now);
@@ -105,7 +105,7 @@ impl Positions {
     pub(crate) fn uninitialized(&self) -> BTreeSet<TopicPartition> {
         let states = self.partitions.iter();
         let states = states.filter(|(_, state)| state.stage == Stage::Uninitialized);
-        states.map(|(partition, _)| partition.clone()).collect()
+        states.map(|(partition, _)| partition.clone()).collect_set()
     }
 
     /// Starts all uninitialized partitions at their committed offsets, or by the reset policy.
@@ -181,7 +181,7 @@ impl Positions {
     /// The ids of the topics that the positions belong to, as far as they are known.
     pub(crate) fn topic_ids(&self) -> TopicIds {
         let known = self.partitions.iter().filter(|(_, state)| !state.topic_id.is_zero());
-        known.map(|(partition, state)| (partition.clone(), state.topic_id)).collect()
+        known.map(|(partition, state)| (partition.clone(), state.topic_id)).collect_map()
     }
 
     pub(crate) fn topic_id(&self, partition: &TopicPartition) -> Option<Uuid> {

@@ -6,13 +6,13 @@ use protocol::topic::by_topic;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
-use protocol::ErrorCode;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use protocol::generated::offset_for_leader_epoch_request::{
     OffsetForLeaderPartition, OffsetForLeaderTopic,
 };
 use protocol::generated::{ListOffsetsRequest, OffsetForLeaderEpochRequest};
 use protocol::sync::lock;
+use protocol::{Collect, ErrorCode};
 use tokio::time::Instant;
 
 use super::ReaderSettings;
@@ -72,7 +72,7 @@ impl Sender {
             let topic = metadata.topic(name).map(|topic| topic_of(topic)).ok_or(error);
             (name.to_owned(), topic)
         });
-        Ok(topics.collect())
+        Ok(topics.collect_map())
     }
 
     pub(super) async fn send(&self, request: &Request) -> Result<Response> {
@@ -174,7 +174,7 @@ impl Sender {
         let fetched = parts.iter().zip(outcome.chunks).filter_map(|(part, chunk)| {
             chunk.map(|chunk| (part.partition.clone(), chunk.map(ResponsePart::Records)))
         });
-        Ok(fetched.collect())
+        Ok(fetched.collect_map())
     }
 
     fn timestamp_of(&self, start: Start) -> i64 {
@@ -194,7 +194,7 @@ fn topic_of(topic: &cluster::Topic) -> Topic {
     let leaders = topic.partitions.iter().filter_map(|partition| {
         Some((partition.index, Leader { node: partition.leader?, epoch: partition.leader_epoch }))
     });
-    Topic { name: Arc::clone(&topic.name), id: topic.id, leaders: leaders.collect() }
+    Topic { name: Arc::clone(&topic.name), id: topic.id, leaders: leaders.collect_map() }
 }
 
 const fn position_of(part: &RequestPart) -> Position {

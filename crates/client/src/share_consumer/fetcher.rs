@@ -17,7 +17,7 @@ use protocol::generated::{
 };
 use protocol::sync::lock;
 use protocol::wire::Records;
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, Collect, ErrorCode};
 use tokio::sync::Notify;
 use tokio::time::{Instant, sleep};
 use tracing::{info, warn};
@@ -368,7 +368,7 @@ async fn send_acknowledge(
         })
     });
     let lock_duration = duration(response.acquisition_lock_timeout_ms);
-    Ok(Acknowledged { errors: errors.collect(), lock_duration })
+    Ok(Acknowledged { errors: errors.collect_map(), lock_duration })
 }
 
 pub(super) fn duration(milliseconds: i32) -> Duration {

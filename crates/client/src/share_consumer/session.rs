@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use protocol::{ErrorCode, Uuid};
+use protocol::{Collect, ErrorCode, Uuid};
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 
@@ -270,7 +270,7 @@ impl ShareSession {
         let renewable = self.locks.iter().filter(|(_, lock)| {
             now < lock.expires_at && lock.renewed_since.is_some_and(|since| now - since < time_max)
         });
-        renewable.map(|(place, _)| (*place, Pending::new(place.1, RENEW))).collect()
+        renewable.map(|(place, _)| (*place, Pending::new(place.1, RENEW))).collect_map()
     }
 
     fn schedule_renewal(&mut self, lock_duration: Duration, now: Instant) {

@@ -8,8 +8,8 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use bytes::Bytes;
-use protocol::ErrorCode;
 use protocol::sync::lock;
+use protocol::{Collect, ErrorCode};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -125,7 +125,7 @@ impl GroupProtocol for Election {
         members: &[MemberSubscription],
     ) -> Result<BTreeMap<String, Bytes>> {
         let elected = members.iter().min_by_key(|it| (it.metadata != WRITER, &it.member_id));
-        Ok(members.iter().map(|it| (it.member_id.clone(), flag(Some(it) == elected))).collect())
+        Ok(members.iter().map(|it| (it.member_id.clone(), flag(Some(it) == elected))).collect_map())
     }
 
     fn needs_confirmations(&self) -> bool {

@@ -5,6 +5,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use super::placement::Placement;
 use super::processes::{Process, ProcessTasks};
 use crate::record::TaskId;
@@ -37,7 +39,7 @@ pub(crate) fn owners(members: &[GroupMember]) -> BTreeMap<TaskId, usize> {
         claimants.retain(|index| members[*index].generation_id == latest);
         (claimants.len() == 1).then(|| (task, claimants[0]))
     });
-    owners.collect()
+    owners.collect_map()
 }
 
 /// The tasks of each member, in the order of `members`.
@@ -86,7 +88,7 @@ fn place_active(
     let tasks = assigned.active.iter().filter(|(_, holder)| **holder == process);
     let tasks = tasks.map(|(task, _)| *task);
     let local_owner = |task| Some((task, local.binary_search(owners.get(&task)?).ok()?));
-    let owners: BTreeMap<_, _> = tasks.clone().filter_map(local_owner).collect();
+    let owners = tasks.clone().filter_map(local_owner).collect_map();
     let (stateful, stateless): (Vec<_>, Vec<_>) =
         tasks.partition(|task| assigned.standby.contains_key(task));
     let mut placement = Placement::new(local.iter().map(|_| 1));

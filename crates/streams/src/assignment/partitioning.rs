@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::TopicPartition;
+use protocol::Collect;
 
 use super::hash_order::repartition_order;
 use crate::error::{Error, ErrorKind, Result};
@@ -81,7 +82,7 @@ fn resolve_sources<'a>(layout: &'a Layout, topics: &'a PartitionCounts) -> Resul
     for (&number, subtopology) in &layout.subtopologies {
         let matched = topics.keys().filter(|topic| has_pattern_for(subtopology, topic));
         let inputs = matched.chain(&subtopology.source_topics).map(String::as_str);
-        let inputs: BTreeSet<_> = inputs.collect();
+        let inputs = inputs.collect_set();
         if let Some(topic) = inputs.iter().find(|topic| !read.insert(**topic)) {
             return Err(invalid(format!("topic {topic} matches more than one source")));
         }

@@ -5,6 +5,8 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
+
 use crate::layout::{ChangelogRetention, Layout};
 
 /// The time by which stream time may lag the clock of the broker that compacts a history.
@@ -26,8 +28,8 @@ pub(crate) fn internal_topic_configs(
         Some(_) => &[("cleanup.policy", "compact")],
     };
     let defaults = defaults.iter().chain(&[("message.timestamp.type", "CreateTime")]);
-    let mut configs: BTreeMap<_, _> =
-        defaults.map(|&(name, value)| (name.to_owned(), value.to_owned())).collect();
+    let mut configs =
+        defaults.map(|&(name, value)| (name.to_owned(), value.to_owned())).collect_map();
     configs.extend(shared.clone());
     let Some(changelog) = changelog else {
         return configs;

@@ -6,6 +6,7 @@
 
 use client::Properties;
 use client::properties::librdkafka_hint;
+use protocol::Collect;
 
 use super::compatibility;
 use super::values::{Pairs, Values, invalid, refused};
@@ -263,5 +264,5 @@ fn is_security(name: &str) -> bool {
 }
 
 fn pairs(pairs: &[(&str, &str)]) -> Pairs {
-    pairs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect()
+    pairs.iter().map(|&(name, value)| (name.to_owned(), value.to_owned())).collect_map()
 }

@@ -8,6 +8,8 @@ use std::fmt::Display;
 use std::str::FromStr;
 use std::time::Duration;
 
+use protocol::Collect;
+
 use crate::error::{Error, ErrorKind, Result};
 
 /// The longest interval, about 30 years. It can be added to any instant; `Long.MAX_VALUE` cannot.
@@ -59,7 +61,7 @@ impl Values {
     /// The keys with a prefix, without the prefix.
     pub(super) fn prefixed(&mut self, prefix: &str) -> Pairs {
         let pairs = self.unread.extract_if(.., |name, _| name.starts_with(prefix));
-        pairs.map(|(name, value)| (name[prefix.len()..].to_owned(), value)).collect()
+        pairs.map(|(name, value)| (name[prefix.len()..].to_owned(), value)).collect_map()
     }
 
     pub(super) fn ignore(&mut self, name: &str, reason: &str) {

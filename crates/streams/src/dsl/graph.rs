@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use client::topics::validate_name;
+use protocol::Collect;
 use protocol::sync::lock;
 
 use super::lineage::Flag;
@@ -58,7 +59,7 @@ pub(super) struct Cursor {
 
 impl Graph {
     pub(super) fn new(optimizations: &[Optimization]) -> Self {
-        let optimizations = optimizations.iter().copied().collect();
+        let optimizations = optimizations.iter().copied().collect_set();
         Self(Arc::new(Mutex::new(Steps { optimizations, ..Steps::default() })))
     }
 
@@ -157,9 +158,9 @@ impl Graph {
         let groups = &mut topology.copartitioned_sources;
         for sources in &steps.copartitioned {
             let sources: BTreeSet<String> =
-                sources.iter().map(|name| replaced.get(name).unwrap_or(name).clone()).collect();
+                sources.iter().map(|name| replaced.get(name).unwrap_or(name).clone()).collect_set();
             let overlapping = groups.extract_if(.., |group| !group.is_disjoint(&sources));
-            let merged = overlapping.flatten().chain(sources.iter().cloned()).collect();
+            let merged = overlapping.flatten().chain(sources.iter().cloned()).collect_set();
             groups.push(merged);
         }
     }
@@ -198,7 +199,7 @@ impl Cursor {
             write_processor(topology, &node, node_factory(forward), &names, &[]);
         });
         Self {
-            sources: parents.iter().flat_map(|parent| &parent.sources).cloned().collect(),
+            sources: parents.iter().flat_map(|parent| &parent.sources).cloned().collect_set(),
             needs_repartition: parents.iter().any(|parent| parent.needs_repartition),
             ..parents[0].child(step, name)
         }

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::mem;
 
 use foldhash::HashMap;
+use protocol::Collect;
 
 use super::prefix_filter::PrefixFilter;
 use super::{Direction, Key, KeyRange, Prefix, iterate};
@@ -76,7 +77,7 @@ impl<T: HeapSize> KeyMap<T> {
         self.sorted.get_or_insert_with(|| {
             let mut entries = Vec::from_iter(mem::take(&mut self.hashed));
             entries.sort_unstable_by(|one, other| one.0.cmp(&other.0));
-            entries.into_iter().collect()
+            entries.into_iter().collect_map()
         })
     }
 

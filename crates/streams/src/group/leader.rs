@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use bytes::Bytes;
 use client::group::{ConsumerSubscription, MemberSubscription};
+use protocol::Collect;
 
 use super::member_assignment::{Hosts, Inputs, MemberAssignment};
 use super::subscription::SubscriptionInfo;
@@ -56,13 +57,13 @@ impl Group {
     }
 
     pub(super) fn process_ids(&self) -> BTreeSet<u128> {
-        self.0.iter().filter_map(Subscriber::info).map(|info| info.process_id).collect()
+        self.0.iter().filter_map(Subscriber::info).map(|info| info.process_id).collect_set()
     }
 
     /// The same error for all members.
     pub(super) fn fail(&self, error_code: i32) -> client::Result<Assignments> {
         let assignment = MemberAssignment::encode_empty(error_code)?;
-        Ok(self.0.iter().map(|member| (member.member_id.clone(), assignment.clone())).collect())
+        Ok(self.0.iter().map(|member| (member.member_id.clone(), assignment.clone())).collect_map())
     }
 
     /// `probing_ms` is the time of the next rebalance if tasks have to warm up.
@@ -80,7 +81,7 @@ impl Group {
         let owners = owners(&members).into_iter();
         let owners = owners.filter_map(|(task, owner)| Some((task, members[owner].process?)));
         let tasks = inputs.keys().copied();
-        let assigned = assign_to_processes(tasks, ends, &processes, &owners.collect(), limits);
+        let assigned = assign_to_processes(tasks, ends, &processes, &owners.collect_map(), limits);
         let shares = distribute(&assigned, &processes, &members);
 
         let mut assignment = MemberAssignment::default();
@@ -108,7 +109,8 @@ impl Group {
                 Err(_) => MemberAssignment::encode_empty(ASSIGNMENT_ERROR)?,
                 Ok(None) => MemberAssignment::encode_empty(NO_ERROR)?,
                 Ok(Some(_)) => {
-                    assignment.active = active.iter().map(|it| (*it, inputs[it].clone())).collect();
+                    assignment.active =
+                        active.iter().map(|it| (*it, inputs[it].clone())).collect_map();
                     assignment.standby = standby;
                     assignment.next_rebalance_ms =
                         if needs_follow_up { Some(0) } else { probing_ms.take() };
@@ -124,7 +126,7 @@ impl Group {
     fn participants(&self, inputs: &Inputs) -> (Vec<Process>, Vec<GroupMember>) {
         let ids = Vec::from_iter(self.process_ids());
         let readers = inputs.iter().flat_map(|(task, all)| all.iter().map(move |it| (it, *task)));
-        let readers: BTreeMap<_, _> = readers.collect();
+        let readers = readers.collect_map();
         let mut processes = vec![Process::default(); ids.len()];
         let members = self.0.iter().map(|member| {
             let process = member.info().map(|info| {
@@ -139,7 +141,7 @@ impl Group {
                 index
             });
             let ConsumerSubscription { owned, generation_id, .. } = &member.subscription;
-            let claimed = owned.iter().filter_map(|it| readers.get(it).copied()).collect();
+            let claimed = owned.iter().filter_map(|it| readers.get(it).copied()).collect_set();
             GroupMember { process, claimed, generation_id: *generation_id }
         });
         let members = members.collect();

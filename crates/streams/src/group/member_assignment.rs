@@ -16,6 +16,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use bytes::Bytes;
 use client::TopicPartition;
 use client::group::ConsumerAssignment;
+use protocol::Collect;
 use protocol::topic::TopicName;
 use protocol::wire::{DecodeError, EncodeError, Reader, Writer};
 
@@ -101,20 +102,21 @@ impl MemberAssignment {
         })?;
         let topics = reader.array(false, |reader| Ok((reader.i32()?, reader.str(false)?)))?;
         topics.iter().try_for_each(|(_, topic)| topic.parse::<TopicName>().map(drop))?;
-        let topics = topics.into_iter().collect();
+        let topics = topics.into_iter().collect_map();
         let active_hosts = read_hosts(&mut reader, &topics)?;
         let standby_hosts = read_hosts(&mut reader, &topics)?;
         let error_code = reader.i32()?;
         let next_rebalance_ms = Some(reader.i64()?).filter(|time| *time != i64::MAX);
-        let standby = standby.into_iter().collect();
+        let standby = standby.into_iter().collect_set();
         Ok((Self { active, standby, next_rebalance_ms, active_hosts, standby_hosts }, error_code))
     }
 
     /// `inputs` has the partitions of the standby tasks.
     pub(super) fn encode(&self, inputs: &Inputs, error_code: i32) -> client::Result<Bytes> {
         let active = self.active.iter();
-        let active: BTreeMap<_, _> =
-            active.flat_map(|(task, inputs)| inputs.iter().map(move |it| (it, *task))).collect();
+        let active = active
+            .flat_map(|(task, inputs)| inputs.iter().map(move |it| (it, *task)))
+            .collect_map();
         let mut writer = Writer::new();
         writer.put_i32(VERSION);
         writer.put_i32(VERSION);
@@ -132,15 +134,15 @@ impl MemberAssignment {
         self.write_hosts(&mut writer)?;
         writer.put_i32(error_code);
         writer.put_i64(self.next_rebalance_ms.unwrap_or(i64::MAX));
-        let partitions = active.into_keys().cloned().collect();
+        let partitions = active.into_keys().cloned().collect_set();
         ConsumerAssignment { partitions, user_data: writer.into_parts().0 }.encode(CONSUMER_VERSION)
     }
 
     fn write_hosts(&self, writer: &mut Writer) -> Result<(), EncodeError> {
         let maps = [&self.active_hosts, &self.standby_hosts];
         let partitions = maps.into_iter().flat_map(BTreeMap::values).flatten();
-        let topics: BTreeSet<&str> = partitions.map(|it| it.topic.as_str()).collect();
-        let indexes: BTreeMap<&str, i32> = topics.into_iter().zip(0..).collect();
+        let topics: BTreeSet<&str> = partitions.map(|it| it.topic.as_str()).collect_set();
+        let indexes: BTreeMap<&str, i32> = topics.into_iter().zip(0..).collect_map();
         writer.put_length(Some(indexes.len()), false)?;
         for (topic, index) in &indexes {
             writer.put_i32(*index);
@@ -185,9 +187,9 @@ fn read_hosts(reader: &mut Reader<'_>, topics: &BTreeMap<i32, &str>) -> Result<H
             let topic = topics.get(&index).ok_or_else(|| invalid("topic index", index))?;
             Ok(TopicPartition::new(*topic, reader.i32()?))
         })?;
-        Ok(((host, port), partitions.into_iter().collect()))
+        Ok(((host, port), partitions.into_iter().collect_set()))
     })?;
-    Ok(hosts.into_iter().collect())
+    Ok(hosts.into_iter().collect_map())
 }
 
 fn invalid(field: &'static str, value: i32) -> DecodeError {

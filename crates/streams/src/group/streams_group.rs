@@ -9,6 +9,7 @@ use client::group::streams::{
     Failure, InternalTopic, StreamsAssignment, Subtopology, Task, Topology,
 };
 use java::hash;
+use protocol::Collect;
 
 use super::{GroupSettings, MemberAssignment, OffsetSum};
 use crate::assignment::internal_topic_configs;
@@ -42,21 +43,31 @@ pub(crate) fn topology(mut layout: Layout, settings: &GroupSettings) -> Result<T
     let subtopologies = layout.subtopologies.iter().map(|(number, it)| {
         let is_own = |group: &&Vec<_>| group.iter().all(|name| it.source_topics.contains(name));
         let subtopology = Subtopology {
-            source_topics: it.source_topics.iter().filter(|it| !is_internal(it)).cloned().collect(),
+            source_topics: it
+                .source_topics
+                .iter()
+                .filter(|it| !is_internal(it))
+                .cloned()
+                .collect_set(),
             repartition_source_topics: it
                 .source_topics
                 .iter()
                 .filter(is_internal)
                 .map(internal)
-                .collect(),
-            repartition_sink_topics: it.sink_topics.iter().filter(is_internal).cloned().collect(),
-            changelog_topics: it.changelog_topics.keys().map(internal).collect(),
+                .collect_map(),
+            repartition_sink_topics: it
+                .sink_topics
+                .iter()
+                .filter(is_internal)
+                .cloned()
+                .collect_set(),
+            changelog_topics: it.changelog_topics.keys().map(internal).collect_map(),
             copartition_groups: groups.iter().filter(is_own).cloned().collect(),
             nodes: Vec::new(),
         };
         (number.to_string(), subtopology)
     });
-    Ok(Topology { subtopologies: subtopologies.collect(), global_stores: Vec::new() })
+    Ok(Topology { subtopologies: subtopologies.collect_map(), global_stores: Vec::new() })
 }
 
 /// Merges the groups that overlap. Groups and topics are in the order of Java's hash sets.
@@ -64,7 +75,7 @@ fn copartition_groups(layout: &Layout) -> Vec<Vec<String>> {
     let mut merged = Vec::<BTreeSet<String>>::new();
     for group in &layout.copartition_groups {
         let overlapping = merged.extract_if(.., |other| !other.is_disjoint(group)).flatten();
-        let all = overlapping.chain(group.iter().cloned()).collect();
+        let all = overlapping.chain(group.iter().cloned()).collect_set();
         merged.push(all);
     }
     let mut groups: Vec<_> = merged.into_iter().map(Vec::from_iter).collect();
@@ -83,7 +94,7 @@ pub(crate) fn task_offsets(sums: BTreeMap<TaskId, OffsetSum>) -> BTreeMap<Task, 
             }
             OffsetSum::Running => None,
         });
-    stored.collect()
+    stored.collect_map()
 }
 
 /// Fails if the coordinator reports that the application must stop.

@@ -10,6 +10,7 @@ use bytes::Bytes;
 use client::admin::api_timeout;
 use client::group::{ConsumerSubscription, GroupProtocol, MemberSubscription, ProtocolMetadata};
 use client::{Admin, Cluster, Properties, TopicPartition};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::time::{Instant, timeout};
 
@@ -136,7 +137,7 @@ impl StreamsProtocol {
         let metadata = self.topics.admin.cluster().metadata();
         let matched = metadata.topics().filter(|topic| self.topics.is_matched(topic));
         let known = named.chain(owned.iter().map(|partition| &partition.topic)).cloned();
-        known.chain(matched.map(|topic| topic.name.to_string())).collect()
+        known.chain(matched.map(|topic| topic.name.to_string())).collect_set()
     }
 }
 
@@ -205,8 +206,7 @@ impl GroupProtocol for StreamsProtocol {
     ) -> client::Result<()> {
         // An assignment that cannot be read leaves the counts incomplete, which causes a rebalance.
         let readable = assignments.values().filter_map(|it| MemberAssignment::decode(it).ok());
-        let inputs: BTreeSet<_> =
-            readable.flat_map(|it| it.active.into_values()).flatten().collect();
+        let inputs = readable.flat_map(|it| it.active.into_values()).flatten().collect_set();
         self.sources.clear();
         for TopicPartition { topic, .. } in inputs {
             if !self.topics.layout.repartition_topics.contains_key(&topic) {

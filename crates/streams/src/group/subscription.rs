@@ -8,6 +8,7 @@
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use protocol::address::split_host_port;
 use protocol::wire::{EncodeError, Reader, Writer};
 
@@ -52,12 +53,12 @@ impl SubscriptionInfo {
             // The tasks of a named topology are not tasks of this topology.
             Ok(reader.nullable_str(false)?.is_none().then_some((task, sum)))
         })?;
-        let offset_sums = offset_sums.into_iter().flatten().collect();
+        let offset_sums = offset_sums.into_iter().flatten().collect_map();
         let (unique_field, error_code) = (reader.i8()?, reader.i32()?);
         let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
         let tags =
             reader.array(false, |it| Ok((text(it.bytes(false)?), text(it.bytes(false)?))))?;
-        let client_tags = tags.into_iter().collect();
+        let client_tags = tags.into_iter().collect_map();
         Ok(Some(Self { process_id, endpoint, offset_sums, unique_field, error_code, client_tags }))
     }
 

@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use client::admin::{ConfigResource, NewTopic, OffsetSpec};
 use client::{Admin, ErrorCode, Topic, TopicPartition};
+use protocol::Collect;
 use tokio::time::timeout;
 
 use super::settings::GroupSettings;
@@ -93,7 +94,7 @@ impl ClusterTopics {
             let topics = &self.layout.subtopologies[&task.subtopology];
             !topics.changelog_topics.is_empty() || !topics.source_changelog_topics.is_empty()
         });
-        stateful.map(|task| (*task, None)).collect()
+        stateful.map(|task| (*task, None)).collect_map()
     }
 
     /// Fills in the sums that can be fetched. A source topic that serves as a changelog ends at its

@@ -8,6 +8,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, Weak};
 
 use exposition::{Samples, Sampling, Statistic, Summary};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::time::Instant;
 
@@ -159,7 +160,12 @@ impl Registered {
         self.definition.metrics().map(|(name, statistic)| Metric {
             group: self.definition.group,
             name,
-            tags: self.scope.tags.iter().map(|(name, value)| (*name, value.to_string())).collect(),
+            tags: self
+                .scope
+                .tags
+                .iter()
+                .map(|(name, value)| (*name, value.to_string()))
+                .collect_map(),
             value: match (&self.gauge, &self.parent.0, statistic) {
                 (Some(read), ..) => read(),
                 (_, parent, Statistic::Share) => {

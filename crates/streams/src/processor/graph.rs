@@ -15,6 +15,7 @@ use std::mem;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use protocol::Collect;
 use tokio::runtime::Handle;
 
 use super::Processor;
@@ -347,7 +348,7 @@ impl Graph {
             }
         }
         let stores_of = |node: usize| self.nodes[node].stores.iter().map(|it| &it.spec().name);
-        let stores: BTreeSet<_> = beside.iter().flat_map(|it| stores_of(*it)).collect();
+        let stores = beside.iter().flat_map(|it| stores_of(*it)).collect_set();
         let mut descendants = (0..self.nodes.len()).filter(|it| self.leads_to(index, *it));
         descendants.any(|it| beside.contains(&it) || stores_of(it).any(|it| stores.contains(it)))
     }

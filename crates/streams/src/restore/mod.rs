@@ -22,6 +22,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use client::{Cluster, Properties, TopicPartition};
+use protocol::Collect;
 use tokio::sync::{mpsc, watch};
 
 use crate::blocking::Blocking;
@@ -81,7 +82,7 @@ impl Restorer {
     ) -> Result<Self> {
         let (commands, received) = mpsc::unbounded_channel();
         let (publisher, progress) = watch::channel(Vec::new());
-        let changelogs = plan.changelog_depths().into_keys().collect();
+        let changelogs = plan.changelog_depths().into_keys().collect_set();
         tokio::spawn(Worker::new(cluster, properties, changelogs, publisher)?.run(received));
         let application_id = Arc::clone(&plan.topology.application_id);
         Ok(Self { application_id, blocking, commands, progress, next_id: Arc::default() })

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::{Cluster, ErrorCode, Properties};
+use protocol::Collect;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, sleep_until};
@@ -171,13 +172,14 @@ impl Worker {
     /// Ends complete restorations, starts queued restorations, and publishes the progress.
     fn update(&mut self) {
         let complete: Vec<_> = self.jobs.extract_if(.., |_, job| job.is_complete()).collect();
-        if let Err(error) = self.fetcher.assign(&self.jobs.values().flat_map(Job::wanted).collect())
+        if let Err(error) =
+            self.fetcher.assign(&self.jobs.values().flat_map(Job::wanted).collect_map())
         {
             self.fail_fetching(&error);
         }
         let is_queued = |job: &Job| matches!(job.stage, Stage::Queued);
-        let mut running: BTreeSet<_> =
-            self.jobs.values().filter(|job| !is_queued(job)).map(|job| job.task).collect();
+        let mut running =
+            self.jobs.values().filter(|job| !is_queued(job)).map(|job| job.task).collect_set();
         for (id, job) in &mut self.jobs {
             if is_queued(job) && running.insert(job.task) {
                 job.stage = list(&mut self.listings, &self.lister, (*id, job), None);

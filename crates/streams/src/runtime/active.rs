@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use client::consumer::OffsetReset;
 use client::{ErrorCode, TopicPartition};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep};
@@ -164,7 +165,7 @@ impl Active {
     ) -> Result<Self> {
         let start = TaskStart {
             id,
-            inputs: inputs.iter().map(|it| (it.clone(), offsets.get(it).cloned())).collect(),
+            inputs: inputs.iter().map(|it| (it.clone(), offsets.get(it).cloned())).collect_map(),
             stores: lease.stores.clone(),
             global_stores: shared.local_state.global_stores.clone(),
         };
@@ -203,7 +204,7 @@ impl Active {
             id,
             task: Some(task),
             punctuated,
-            feed: connections.feeder.feed(id, starts.collect()),
+            feed: connections.feeder.feed(id, starts.collect_map()),
             writes: connections.writes,
             pacing: Pacing::new(shared.settings.commit_interval, shared.started_at.elapsed()),
             memory: shared.memory.share(),

@@ -8,12 +8,13 @@
 //!   a partition that is caught up from one whose records have not been fetched yet.
 //! - A task learns of a truncated log or a recreated topic no later than of the records after it.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use client::consumer::OffsetReset;
 use client::{Consumer, ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
+use protocol::Collect;
 use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep};
 
@@ -198,7 +199,7 @@ impl Feeding {
             let run = by_partition.entry(TopicPartition::new(&*topic, index)).or_default();
             run.extend(std::iter::from_fn(|| records.next_if(is_same)));
         }
-        let tasks: BTreeSet<_> = by_partition.keys().map(|it| self.partitions[it].task).collect();
+        let tasks = by_partition.keys().map(|it| self.partitions[it].task).collect_set();
         for FedTask { partitions, sender } in tasks.iter().map(|task| &self.tasks[task]) {
             let mut fetches = Fetches::new();
             for partition in partitions {

@@ -8,6 +8,7 @@ use std::time::Duration;
 use client::ErrorKind::{IllegalState, NoOffset};
 use client::consumer::SeekTo;
 use client::{Consumer, ErrorCode, Producer, TopicPartition, Uuid};
+use protocol::Collect;
 use tokio::time::sleep;
 
 use super::fault::{RETRY_BACKOFF, is_invalid_record, retry};
@@ -59,10 +60,10 @@ impl GlobalTask {
         validate(cluster, &properties, &shared.executor.blocking, &store, &topic, &indexes).await?;
         let position = store.position();
         let (stored, topic_id) = (position.offsets, Uuid::from_u128(position.topic_id));
-        let inputs: BTreeMap<_, _> = indexes
+        let inputs = indexes
             .iter()
             .map(|it| (TopicPartition::new(&topic, *it), stored.get(it).map(|next| (*next).into())))
-            .collect();
+            .collect_map();
         let mut consumer = Consumer::new(cluster, &properties)?;
         consumer.assign(inputs.keys().cloned())?;
         for (partition, next) in &inputs {

@@ -15,6 +15,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::OwnedMutexGuard;
 use tokio::time::Instant;
@@ -159,7 +160,7 @@ impl LocalState {
                 _ => Some((*task, OffsetSum::Stored(sum))),
             }
         });
-        sums.collect()
+        sums.collect_map()
     }
 
     /// The selected stores of running, restoring and standby tasks.

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use client::group::GroupOffsets;
 use client::{TopicPartition, Uuid};
+use protocol::Collect;
 use tokio::sync::{mpsc, oneshot};
 
 use super::fault::retry;
@@ -51,7 +52,7 @@ async fn fetch_batches(group: Arc<GroupOffsets>, mut queue: mpsc::UnboundedRecei
     let mut batch = Vec::new();
     while queue.recv_many(&mut batch, usize::MAX).await > 0 {
         let (inputs, senders): (Vec<_>, Vec<_>) = batch.drain(..).unzip();
-        let partitions = inputs.into_iter().flatten().collect();
+        let partitions = inputs.into_iter().flatten().collect_set();
         if let Ok(committed) = group.committed_with_ids(&partitions).await.map(Arc::new) {
             senders.into_iter().for_each(|sender| _ = sender.send(Arc::clone(&committed)));
         }

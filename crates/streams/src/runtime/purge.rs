@@ -11,6 +11,7 @@ use std::sync::Mutex;
 use client::admin::Outcomes;
 use client::consumer::TopicStamp;
 use client::{Admin, TopicPartition, Uuid};
+use protocol::Collect;
 use protocol::sync::lock;
 
 use crate::task::{Offsets, stamped_topic_id};
@@ -44,7 +45,7 @@ impl Purgeable {
 
     /// A failure is only logged: the next commit makes up for it.
     pub(super) async fn purge(&self, admin: &Admin, cluster_id: &str) {
-        let names: BTreeSet<String> = lock(&self.0).keys().map(|it| it.topic.clone()).collect();
+        let names: BTreeSet<String> = lock(&self.0).keys().map(|it| it.topic.clone()).collect_set();
         if names.is_empty() {
             return;
         }
@@ -92,7 +93,7 @@ fn untruncated(
     let is_valid = |(partition, offset): &(TopicPartition, i64)| {
         epoch_ends.get(partition).is_none_or(|end| matches!(end, Ok(Some(end)) if offset <= end))
     };
-    offsets.filter(is_valid).collect()
+    offsets.filter(is_valid).collect_map()
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::Cluster;
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::time::timeout;
 
@@ -33,7 +34,8 @@ impl Router {
         // After a failure, the cached metadata and the host maps provide the counts.
         let _ = timeout(METADATA_TIMEOUT, cluster.refresh(&topics)).await;
         let metadata = cluster.metadata();
-        let counts = metadata.topics().map(|it| (&*it.name, it.partitions.len() as i32)).collect();
+        let counts =
+            metadata.topics().map(|it| (&*it.name, it.partitions.len() as i32)).collect_map();
         *lock(&self.0) = Arc::new(Routes::new(plan, active_hosts, standby_hosts, &counts));
     }
 

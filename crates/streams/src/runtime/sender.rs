@@ -11,6 +11,7 @@ use std::time::Duration;
 
 use client::producer::RecordMetadata;
 use client::{ErrorCode, Producer, TopicPartition};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
@@ -297,7 +298,7 @@ impl ChangelogOffsets {
         let offsets = mem::take(&mut *lock(&self.0)).into_iter();
         offsets
             .map(|(topic, next)| (TopicPartition::new(&*topic, partition), next.into()))
-            .collect()
+            .collect_map()
     }
 
     /// An unknown offset leaves the position behind, and an outdated epoch restores the store from

@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use client::group::{GroupOffsets, MemberEvent};
 use client::{Consumer, GroupMetadata, TopicPartition};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
 use tokio::task::{JoinHandle, JoinSet};
@@ -282,7 +283,7 @@ impl Thread {
     }
 
     fn publish_owned(&self) {
-        let partitions = self.active.keys().flat_map(|(_, inputs)| inputs).cloned().collect();
+        let partitions = self.active.keys().flat_map(|(_, inputs)| inputs).cloned().collect_set();
         *lock(&self.owned) = partitions;
     }
 }

@@ -19,6 +19,7 @@ use std::time::Duration;
 
 use client::group::GroupOffsets;
 use client::{ErrorCode, GroupMetadata, Producer, TopicPartition, Uuid};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::{Instant, sleep_until, timeout};
@@ -320,7 +321,7 @@ fn unless_deleted(
 /// The topic id of each offset, or zero. Tasks learn of a recreated topic one by one.
 fn topic_ids(cluster_id: &str, offsets: &Offsets) -> BTreeMap<TopicPartition, Uuid> {
     let ids = offsets.iter().map(|(it, next)| (it.clone(), stamped_topic_id(cluster_id, it, next)));
-    ids.map(|(partition, id)| (partition, id.unwrap_or_default())).collect()
+    ids.map(|(partition, id)| (partition, id.unwrap_or_default())).collect_map()
 }
 
 #[cfg(test)]

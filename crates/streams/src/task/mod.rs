@@ -28,6 +28,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use client::consumer::TopicStamp;
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition, Uuid};
+use protocol::Collect;
 
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 use crate::handler::{Handlers, Stage};
@@ -388,11 +389,14 @@ impl Task {
                     .iter()
                     .filter(|(input, _)| input.topic == *topic)
                     .map(|(input, next)| (input.partition, next.into()))
-                    .collect(),
+                    .collect_map(),
                 (_, Some(topic)) => {
                     let changelog = TopicPartition::new(&**topic, self.id.partition);
                     let offset = changelog_offsets.get(&changelog);
-                    offset.map(|offset| (changelog.partition, offset.into())).into_iter().collect()
+                    offset
+                        .map(|offset| (changelog.partition, offset.into()))
+                        .into_iter()
+                        .collect_map()
                 }
                 (_, None) => BTreeMap::new(),
             };
@@ -595,7 +599,7 @@ impl Task {
                 .is_some_and(|last| last.offset == next.offset && last.metadata == next.metadata);
             (!is_unchanged).then(|| (input.partition.clone(), next))
         });
-        offsets.collect()
+        offsets.collect_map()
     }
 }
 

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::mem;
 
 use client::ConsumerRecord;
+use protocol::Collect;
 
 use super::log::Log;
 use super::queue::RecordQueue;
@@ -155,7 +156,7 @@ fn partition(plan: &Plan, log: &Log) -> Result<Partitioning> {
         }
     }
     let counts = external_sources(&layout).map(|topic| (topic.into(), log.partition_count(topic)));
-    let mut partitioning = Partitioning::new(&layout, &counts.collect())?;
+    let mut partitioning = Partitioning::new(&layout, &counts.collect_map())?;
     for inputs in partitioning.tasks.values_mut() {
         inputs.retain(|input| !stand_ins.contains(&input.topic));
     }

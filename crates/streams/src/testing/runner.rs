@@ -6,6 +6,7 @@
 use std::collections::BTreeMap;
 
 use client::{ConsumerRecord, OffsetAndMetadata, TopicPartition};
+use protocol::Collect;
 
 use super::crash::Crashes;
 use super::log::Log;
@@ -61,7 +62,7 @@ impl Runner {
             is_global: subtopology.is_global,
             task: None,
             stores: stores.collect::<Result<_>>()?,
-            inputs: inputs.into_iter().map(|partition| (partition, None)).collect(),
+            inputs: inputs.into_iter().map(|partition| (partition, None)).collect_map(),
             uncommitted: Vec::new(),
             written: Vec::new(),
         })

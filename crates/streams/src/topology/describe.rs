@@ -5,8 +5,9 @@
 //! codes; here topics and stores are ordered by name, and children and parents like all nodes.
 
 use std::cmp::Reverse;
-use std::collections::BTreeSet;
 use std::fmt::{self, Formatter};
+
+use protocol::Collect;
 
 use super::{NodeKind, Plan, Topics, Topology};
 use crate::error::Result;
@@ -85,7 +86,7 @@ impl Topology {
         let node = &self.nodes[index];
         let role = match &node.kind {
             NodeKind::Source { topics: Topics::Names(names), .. } => {
-                let topics: BTreeSet<_> = names.iter().map(|name| self.short_name(name)).collect();
+                let topics = names.iter().map(|name| self.short_name(name)).collect_set();
                 Role::Source { topics: topics.into_iter().collect() }
             }
             NodeKind::Source { topics: Topics::Pattern(pattern), .. } => {

@@ -1,6 +1,7 @@
 //! The description of a topology that a streams group keeps for tools and the console (KIP-1331).
 
 use client::group::streams::{self, NodeKind, TopologyNode};
+use protocol::Collect;
 
 use super::Topology;
 use super::describe::{NodeDescription, Role};
@@ -27,13 +28,13 @@ impl Topology {
         };
         let kind = match node.role {
             Role::Source { topics } => {
-                NodeKind::Source(topics.into_iter().map(full_name).collect())
+                NodeKind::Source(topics.into_iter().map(full_name).collect_set())
             }
             Role::PatternSource { pattern } => NodeKind::Source([pattern].into()),
-            Role::Processor { stores } => NodeKind::Processor(stores.into_iter().collect()),
+            Role::Processor { stores } => NodeKind::Processor(stores.into_iter().collect_set()),
             Role::Sink { topic } => NodeKind::Sink(Some(full_name(topic))),
             Role::DynamicSink => NodeKind::Sink(None),
         };
-        TopologyNode { name: node.name, kind, successors: node.children.into_iter().collect() }
+        TopologyNode { name: node.name, kind, successors: node.children.into_iter().collect_set() }
     }
 }

@@ -8,6 +8,7 @@ use std::sync::Arc;
 
 use client::topics::validate_name;
 use java::linear::{self, Regex};
+use protocol::Collect;
 
 use super::Topology;
 use super::nodes::{NodeKind, Topics, invalid};
@@ -97,7 +98,7 @@ impl Plan {
         for sources in &self.topology.copartitioned_sources {
             let nodes = self.topology.nodes.iter().filter(|node| sources.contains(&*node.name));
             let topics = nodes.flat_map(|node| node.kind.source_topics()).cloned();
-            layout.copartition_groups.push(topics.collect());
+            layout.copartition_groups.push(topics.collect_set());
         }
         layout
     }
@@ -164,7 +165,7 @@ fn connected_nodes(topology: &Topology) -> Vec<Vec<usize>> {
             store_users.entry(store).or_default().push(index);
         }
     }
-    let mut remaining: BTreeSet<usize> = (0..topology.nodes.len()).collect();
+    let mut remaining: BTreeSet<usize> = (0..topology.nodes.len()).collect_set();
     let mut groups = Vec::new();
     while let Some(first) = remaining.pop_first() {
         let (mut group, mut unvisited) = (Vec::new(), vec![first]);

@@ -7,7 +7,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use protocol::ErrorCode;
 use protocol::api_key::ApiKey;
 use protocol::generated::streams_group_heartbeat_request::{Endpoint, TaskIds, TaskOffset};
 use protocol::generated::streams_group_heartbeat_response as response;
@@ -19,6 +18,7 @@ use protocol::streams_status::{
     ASSIGNMENT_DELAYED, INCORRECTLY_PARTITIONED_TOPICS, MISSING_INTERNAL_TOPICS,
     MISSING_SOURCE_TOPICS, SHUTDOWN_APPLICATION,
 };
+use protocol::{Collect, ErrorCode};
 use tokio::time::Instant;
 
 use super::topology::key_values;
@@ -69,7 +69,7 @@ impl Update {
             list.iter()
                 .flatten()
                 .flat_map(|it| Task::all(&it.subtopology_id, &it.partitions))
-                .collect()
+                .collect_set()
         });
         let status = |it: &response::Status<'_>| (it.status_code, it.status_detail.to_string());
         Self {

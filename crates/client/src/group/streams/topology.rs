@@ -6,6 +6,7 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use protocol::generated::streams_group_heartbeat_request as heartbeat;
 use protocol::generated::streams_group_topology_description_update_request as update;
 use protocol::streams_status::{PROCESSOR_NODE, SINK_NODE, SOURCE_NODE};
@@ -156,6 +157,6 @@ fn topic_infos(topics: &BTreeMap<String, InternalTopic>) -> Vec<heartbeat::Topic
 
 /// The positions in `listed` of the topics of the group that it has.
 fn indexes<'a>(group: &[String], listed: impl Iterator<Item = &'a String>) -> Vec<i16> {
-    let positions: BTreeMap<_, _> = listed.zip(0..=i16::MAX).collect();
+    let positions = listed.zip(0..=i16::MAX).collect_map();
     group.iter().filter_map(|topic| positions.get(topic).copied()).collect()
 }

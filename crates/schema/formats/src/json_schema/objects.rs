@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use protocol::Collect;
 use serde_json::Value;
 
 use super::bounds::sizes;
@@ -51,7 +52,7 @@ impl<'a> Prover<'a, '_> {
     }
 
     pub(super) fn required(&self, writer: &Writer<'a>) -> BTreeSet<&'a str> {
-        writer.schemas.iter().flat_map(|it| names(self.index.list(it, "required"))).collect()
+        writer.schemas.iter().flat_map(|it| names(self.index.list(it, "required"))).collect_set()
     }
 
     pub(super) fn property_counts(&self, writer: &Writer<'a>) -> RangeInclusive<u64> {
@@ -221,7 +222,7 @@ impl<'a> Prover<'a, '_> {
 
     fn declared(&self, schemas: &[&'a Value]) -> BTreeSet<&'a str> {
         let members = schemas.iter().flat_map(|it| self.index.members(it, "properties"));
-        members.map(|(name, _)| name.as_str()).collect()
+        members.map(|(name, _)| name.as_str()).collect_set()
     }
 
     /// All names that the writer may use, if it is closed.

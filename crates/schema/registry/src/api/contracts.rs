@@ -1,5 +1,6 @@
 //! The metadata and the rules of a new version. They are stored, and never run.
 
+use protocol::Collect;
 use serde_json::Value;
 
 use crate::store::{Content, Object};
@@ -33,7 +34,7 @@ fn merge(earlier: Value, later: Value) -> Value {
         }
         (Value::Array(mut all), Value::Array(later)) => {
             let identity = |item: &Value| item.get("name").unwrap_or(item).to_string();
-            let replaced = std::collections::BTreeSet::from_iter(later.iter().map(identity));
+            let replaced = later.iter().map(identity).collect_set();
             all.retain(|item| !replaced.contains(&identity(item)));
             [all, later].concat().into()
         }

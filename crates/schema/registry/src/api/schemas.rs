@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use serde_json::{Value, json};
 
 use super::error::{ApiError, ApiResult, SCHEMA_NOT_FOUND};
@@ -53,8 +54,7 @@ impl Call<'_> {
     }
 
     pub(super) fn list_subjects_of_id(&self, id: &str) -> ApiResult<Outcome> {
-        let subjects =
-            BTreeSet::from_iter(self.places_of_id(id)?.into_iter().map(|it| it.0.to_string()));
+        let subjects = self.places_of_id(id)?.into_iter().map(|it| it.0.to_string()).collect_set();
         respond(Value::from_iter(self.request.page(subjects)?))
     }
 
@@ -106,7 +106,7 @@ impl Call<'_> {
         Ok(usages
             .filter(|(_, it)| self.request.selects(it.is_deleted))
             .map(|(place, _)| place)
-            .collect())
+            .collect_set())
     }
 
     /// A deserializer names a subject without its context. If the default context does not have the

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use protocol::Collect;
 use schema_formats::{Dependency, Schema};
 
 use super::{
@@ -121,7 +122,7 @@ impl Store {
             from.next().is_some_and(|((subject, _), _)| subject.context == **context)
         };
         let used = self.highest_ids.keys().filter(has_version);
-        self.contexts.iter().chain(used).cloned().chain([DEFAULT_CONTEXT.into()]).collect()
+        self.contexts.iter().chain(used).cloned().chain([DEFAULT_CONTEXT.into()]).collect_set()
     }
 
     pub(crate) fn own_config(&self, scope: &Subject) -> Option<&Object> {

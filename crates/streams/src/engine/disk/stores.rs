@@ -13,6 +13,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
+use protocol::Collect;
 use protocol::sync::lock;
 
 use super::catalog::{self, Catalog};
@@ -66,7 +67,7 @@ impl Stores {
         let list = list.map(|(name, header)| (name, Arc::new(StoreData::new(header).into())));
         Ok(Self {
             tree,
-            list: Mutex::new(list.collect()),
+            list: Mutex::new(list.collect_map()),
             next_id: catalog.next_id.into(),
             buffer_bytes,
             flushing: Mutex::default(),
