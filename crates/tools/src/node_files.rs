@@ -1,11 +1,11 @@
 //! The configuration file of a node, and the directories that it names.
 
-use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use config::{Base, BrokerConfig, Sources};
+use protocol::Collect;
 
 use crate::system;
 
@@ -22,6 +22,6 @@ pub fn configuration(file: &Path) -> Result<BrokerConfig> {
 pub fn directories(config: &BrokerConfig) -> Vec<PathBuf> {
     let node = &config.node;
     let all = node.log_dirs.iter().chain([&node.metadata_log_dir]);
-    let sorted: BTreeSet<_> = all.map(|path| path.as_os_str()).collect();
+    let sorted = all.map(|path| path.as_os_str()).collect_set();
     sorted.into_iter().map(PathBuf::from).collect()
 }

@@ -12,6 +12,7 @@ use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use anyhow::Result;
 use context::loggers::{AUDIT_LOGGER, LogLevel, Loggers, ROOT_LOGGER};
+use protocol::Collect;
 use terminal::logging;
 use tracing::level_filters::LevelFilter;
 use tracing::subscriber::Interest;
@@ -63,7 +64,7 @@ impl LogLevels {
         Self {
             state: RwLock::new(State {
                 root: targets.default_level().map_or(LogLevel::Off, level_of),
-                own: own.collect(),
+                own: own.collect_map(),
                 seen: BTreeSet::new(),
             }),
         }
@@ -84,7 +85,7 @@ impl Loggers for LogLevels {
         let set = state.own.keys().map(String::as_str);
         let parts = set.chain(state.seen.iter().map(AsRef::as_ref)).chain(CRATES);
         let parts = parts.map(|part| (part.to_owned(), state.level_of(part)));
-        let mut levels: BTreeMap<_, _> = parts.collect();
+        let mut levels = parts.collect_map();
         levels.insert(ROOT_LOGGER.to_owned(), state.root);
         levels
     }
@@ -107,7 +108,10 @@ impl Loggers for LogLevels {
 #[cfg(feature = "connect")]
 impl connect::LogFilter for LogLevels {
     fn levels(&self) -> BTreeMap<String, LevelFilter> {
-        Loggers::levels(self).into_iter().map(|(name, level)| (name, filter_of(level))).collect()
+        Loggers::levels(self)
+            .into_iter()
+            .map(|(name, level)| (name, filter_of(level)))
+            .collect_map()
     }
 
     fn set_level(&self, logger: &str, level: LevelFilter) {

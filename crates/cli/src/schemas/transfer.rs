@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use std::{fs, io};
 
 use anyhow::{Context, Result, ensure};
+use protocol::Collect;
 use rest::{Method, path_segment};
 use serde_json::{Value, json};
 use terminal::call::Call;
@@ -77,9 +78,8 @@ pub(crate) fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let lines = read_export(file).with_context(|| format!("read {file}"))?;
         let of_kind = |kind| lines.iter().filter(move |line| line["kind"] == kind);
         let versions = in_order_of_references(of_kind("version").collect());
-        let subjects =
-            BTreeSet::from_iter(versions.iter().map(|version| text(&version["subject"])));
-        let replaced = BTreeSet::from_iter(of_kind("mode").map(|line| text(&line["subject"])));
+        let subjects = versions.iter().map(|version| text(&version["subject"])).collect_set();
+        let replaced = of_kind("mode").map(|line| text(&line["subject"])).collect_set();
         in_import_mode(session, &subjects, &replaced, || {
             for version in &versions {
                 let subject = text(&version["subject"]);
@@ -146,10 +146,9 @@ fn list_versions(session: &Session, includes_deleted: bool) -> Result<Versions> 
 fn highest_ids(session: &Session, versions: &Versions) -> Result<BTreeMap<String, Value>> {
     if let Some(Value::Object(ids)) = optional(session.get("/v1/metadata/highest-ids"))? {
         let scope = |context: String| format!(":{context}:").replace(":.:", "");
-        return Ok(ids.into_iter().map(|(context, id)| (scope(context), id)).collect());
+        return Ok(ids.into_iter().map(|(context, id)| (scope(context), id)).collect_map());
     }
-    let known: BTreeMap<_, _> =
-        versions.iter().map(|(place, it)| (context_of(&place.0), &it["id"])).collect();
+    let known = versions.iter().map(|(place, it)| (context_of(&place.0), &it["id"])).collect_map();
     let ask = |(context, id): (&str, &Value)| {
         let path = format!("/schemas/ids/{id}?fetchMaxId=true&subject={}", path_segment(context));
         Ok((context.to_owned(), session.get(&path)?["maxId"].clone()))
@@ -173,8 +172,7 @@ fn read_export(file: &str) -> Result<Vec<Value>> {
 /// Each version comes after those that it refers to, and after the earlier ones of its subject.
 fn in_order_of_references(mut versions: Vec<&Value>) -> Vec<&Value> {
     let place = |subject: &str, of: &Value| (subject.to_owned(), of["version"].as_i64());
-    let mut pending =
-        BTreeSet::from_iter(versions.iter().map(|it| place(text(&it["subject"]), it)));
+    let mut pending = versions.iter().map(|it| place(text(&it["subject"]), it)).collect_set();
     let mut ordered = Vec::new();
     loop {
         let count = ordered.len();

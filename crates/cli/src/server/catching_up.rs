@@ -13,9 +13,9 @@ use std::time::Duration;
 use anyhow::{Context, Result, bail};
 use client::{ClusterBuilder, Purpose};
 use net::transport::Address;
-use protocol::Backoff;
 use protocol::generated::{MetadataRequest, MetadataResponse};
 use protocol::wire::Message;
+use protocol::{Backoff, Collect};
 use rustix::process::Pid;
 use terminal::measures::duration;
 use terminal::{Style, complain};
@@ -165,7 +165,7 @@ fn lacking(metadata: &MetadataResponse<'_>, broker: i32) -> BTreeSet<String> {
         });
         partitions.map(move |partition| format!("{name}-{}", partition.partition_index))
     });
-    partitions.collect()
+    partitions.collect_set()
 }
 
 #[cfg(test)]

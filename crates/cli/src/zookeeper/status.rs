@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use net::transport::{Address, Transport};
+use protocol::Collect;
 use security::java_options::JavaOptions;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
@@ -96,7 +97,7 @@ impl ClientPort {
             tools::cluster::run(async { Ok(timeout(TIMEOUT, self.send(configuration)).await) })?;
         let response = response.ok().context("no response in time")??;
         let fields = response.lines().filter_map(|line| line.split_once(": "));
-        let fields = BTreeMap::from_iter(fields.map(|it| (it.0.to_owned(), it.1.to_owned())));
+        let fields = fields.map(|it| (it.0.to_owned(), it.1.to_owned())).collect_map();
         ensure!(
             !response.contains("not currently serving"),
             "running, but not serving: it needs a majority, is catching up, or has a full disk"

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use protocol::Collect;
 
 use crate::{
     ConfigMap, Connector, Error, FileAccess, OffsetAndMetadata, Origin, Parts, Record, Result,
@@ -177,7 +178,7 @@ pub trait SinkContext: Send + Sync {
     /// # Errors
     /// A retriable error if the brokers are unavailable.
     async fn topic_ids(&self, partitions: &[TopicPartition]) -> Result<TopicIds> {
-        Ok(partitions.iter().map(|partition| (partition.clone(), Uuid::ZERO)).collect())
+        Ok(partitions.iter().map(|partition| (partition.clone(), Uuid::ZERO)).collect_map())
     }
 
     /// The worker's rules for a file that the connector's configuration names.
@@ -197,5 +198,5 @@ pub struct SinkRecord {
 
 /// Gives each offset empty metadata.
 pub fn without_metadata(offsets: Offsets) -> Commits {
-    offsets.into_iter().map(|(partition, offset)| (partition, offset.into())).collect()
+    offsets.into_iter().map(|(partition, offset)| (partition, offset.into())).collect_map()
 }

@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 
 use connect_api::{ConfigMap, Error, Factory, Plugin, Plugins, Result};
+use protocol::Collect;
 use protocol::nearest::nearest;
 
 use crate::host::{PluginInfo, PluginType};
@@ -124,7 +125,7 @@ pub fn find<'a>(
 
 /// Kafka's error for a class that is not among `plugins`, with the nearest name.
 pub fn unknown_class(plugins: &[PluginInfo], name: &str, interface: Interface) -> Error {
-    let classes: BTreeSet<&str> = interface.classes(plugins).collect();
+    let classes: BTreeSet<&str> = interface.classes(plugins).collect_set();
     let hint =
         nearest_class(plugins, name, interface).map(|class| format!(" (did you mean {class}?)"));
     Error::config(format!(
@@ -143,7 +144,7 @@ pub fn nearest_class<'a>(
     name: &str,
     interface: Interface,
 ) -> Option<&'a str> {
-    let classes: BTreeSet<&str> = interface.classes(plugins).collect();
+    let classes: BTreeSet<&str> = interface.classes(plugins).collect_set();
     let known = classes.iter().flat_map(|class| names(class, interface));
     // Comparing without the package keeps classes of one package from resembling each other.
     let similar = nearest(simple_name(name.trim()), known)

@@ -6,6 +6,7 @@ use axum::Json;
 use axum::extract::Query;
 use client::Address;
 use client::admin::{ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource};
+use protocol::Collect;
 use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use serde::{Deserialize, Serialize};
@@ -79,7 +80,7 @@ async fn read_only_keys(caller: &Caller, id: i32, address: &Address) -> Result<B
     let request = DescribeConfigsRequest { resources, ..Default::default() };
     let response = caller.clients.probe.send(address, &request).await?;
     let entries = response.decode()?.results.into_iter().flat_map(|result| result.configs);
-    Ok(entries.filter(|entry| entry.read_only).map(|entry| entry.name.into_owned()).collect())
+    Ok(entries.filter(|entry| entry.read_only).map(|entry| entry.name.into_owned()).collect_set())
 }
 
 async fn describe(

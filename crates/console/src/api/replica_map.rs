@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use axum::Json;
 use axum::extract::Query;
 use inspection::quorum::QuorumState;
+use protocol::Collect;
 use protocol::sync::lock;
 use protocol::topic_names::is_internal;
 use serde::Deserialize;
@@ -45,7 +46,7 @@ pub(super) async fn describe(
         node.rack = metadata.node(node.id).and_then(|node| node.rack.clone());
     }
     let live_brokers =
-        nodes.iter().filter(|it| it.state == BrokerState::Up).map(|it| it.id).collect();
+        nodes.iter().filter(|it| it.state == BrokerState::Up).map(|it| it.id).collect_set();
     let timeline = &*lock(&caller.timeline);
     let map = ReplicaMap { topology: &topology, details: &details, timeline, live_brokers };
     let (topics, mut counts) = (map.topics(), BTreeMap::<_, usize>::new());

@@ -9,6 +9,7 @@ use std::collections::BTreeSet;
 use client::admin::{
     AclBinding, AclFilter, AclOperation, AclPermission, PatternType, ResourceType,
 };
+use protocol::Collect;
 use serde::Deserialize;
 
 use super::plan::{Difference, Plan, Preview};
@@ -110,12 +111,12 @@ fn add_warnings(
         let warning = "This changes the access of running clients at once, possibly your own.";
         preview.mark_destructive(&acl.principal, warning);
     }
-    for reason in BTreeSet::from_iter(added.iter().filter_map(AclBinding::ineffective_because)) {
+    for reason in added.iter().filter_map(AclBinding::ineffective_because).collect_set() {
         preview.warn(format!("A new ACL applies to no client: {reason}."));
     }
-    let before: BTreeSet<_> = existing.iter().map(pattern).collect();
+    let before = existing.iter().map(pattern).collect_set();
     let kept = existing.iter().filter(|acl| !removed.contains(acl));
-    let after: BTreeSet<_> = kept.chain(added).map(pattern).collect();
+    let after = kept.chain(added).map(pattern).collect_set();
     let setting = "With allow.everyone.if.no.acl.found=true";
     for name in after.difference(&before) {
         preview.warn(format!("{name} gets its first ACL. {setting}, others may lose access."));

@@ -7,6 +7,7 @@
 use std::collections::BTreeMap;
 
 use client::admin::AclOperation;
+use protocol::Collect;
 use rest::Method;
 use security::{HIDDEN, Secret};
 use serde::Deserialize;
@@ -58,7 +59,7 @@ pub(super) async fn edit(caller: &Caller, Edit { name, values }: Edit) -> Result
         return Ok(Plan::unneeded("the configuration is unchanged"));
     }
     // `klamm connectors apply` replaces the whole configuration, so it would need the secrets.
-    let patch: BTreeMap<_, _> = rows.iter().map(|row| (&row.subject, &row.after)).collect();
+    let patch = rows.iter().map(|row| (&row.subject, &row.after)).collect_map();
     let path = Config::path(&name);
     let command = format!(
         "curl -fsS -o /dev/null -X PATCH -H 'Content-Type: application/json' -d {} {}",

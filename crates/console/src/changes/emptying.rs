@@ -6,6 +6,7 @@ use std::collections::BTreeMap;
 
 use client::admin::{ConfigResource, OffsetSpec};
 use client::{Admin, TopicPartition};
+use protocol::Collect;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -38,7 +39,7 @@ pub(super) async fn empty(caller: &Caller, emptying: Emptying) -> Result<Plan> {
     let starts = listed(&admin, &partitions, OffsetSpec::Earliest).await?;
     let ends = listed(&admin, &partitions, OffsetSpec::Latest).await?;
     let shown: Option<Offsets> =
-        shown.map(|ends| ends.into_iter().map(|(index, Long(end))| (index, end)).collect());
+        shown.map(|ends| ends.into_iter().map(|(index, Long(end))| (index, end)).collect_map());
     let ranges = ranges(&starts, &ends, shown.as_ref());
     if ranges.is_empty() {
         return Ok(Plan::unneeded("the topic is empty"));

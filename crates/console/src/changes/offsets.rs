@@ -11,6 +11,7 @@ use inspection::failure::words_of;
 use inspection::groups::ClusterGroups;
 use inspection::listed_offsets::{self, some_names};
 use inspection::offset_reset::{Adjustment, ResetTarget};
+use protocol::Collect;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -128,13 +129,19 @@ impl Reset {
             (None, []) if committed.is_empty() => {
                 Err(ApiError::conflict("the group has no committed offsets; name a topic"))
             }
-            (None, []) => Ok(committed.keys().cloned().collect()),
+            (None, []) => Ok(committed.keys().cloned().collect_set()),
             (None, _) => Err(ApiError::bad_request("name the topic of these partitions")),
             (Some(name), []) => {
                 let topic = requests::topic(caller, name).await?;
-                Ok(topic.partitions.iter().map(|it| TopicPartition::new(name, it.index)).collect())
+                Ok(topic
+                    .partitions
+                    .iter()
+                    .map(|it| TopicPartition::new(name, it.index))
+                    .collect_set())
             }
-            (Some(name), ids) => Ok(ids.iter().map(|id| TopicPartition::new(name, *id)).collect()),
+            (Some(name), ids) => {
+                Ok(ids.iter().map(|id| TopicPartition::new(name, *id)).collect_set())
+            }
         }
     }
 
@@ -173,7 +180,7 @@ impl From<Target> for ResetTarget {
             Target::Offsets(offsets) => {
                 let offset =
                     |((topic, partition), Long(it))| (TopicPartition { topic, partition }, it);
-                Self::Offsets(offsets.into_iter().map(offset).collect())
+                Self::Offsets(offsets.into_iter().map(offset).collect_map())
             }
         }
     }

@@ -9,6 +9,7 @@ use inspection::administration::Administration;
 use inspection::failure::words_of;
 use inspection::listed_offsets::some_names;
 use inspection::reassignment::{drain, factor, replicas, throttles};
+use protocol::Collect;
 use serde::Deserialize;
 use serde_json::json;
 
@@ -59,7 +60,7 @@ macro_rules! converted {
 pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
     let (mut targets, mut preview) = placement.propose(caller, &cluster).await?;
-    let topics = targets.keys().map(|it| &it.topic).collect();
+    let topics = targets.keys().map(|it| &it.topic).collect_set();
     let current = converted!(replicas::current(&cluster, &topics))?;
     let running = converted!(cluster.reassignments())?;
     targets.retain(|partition, target| current.get(partition) != Some(target));
@@ -225,7 +226,7 @@ async fn reassign(
     let total = targets.len();
     let failed = cluster.reassign(targets, true).await.into_iter();
     none_failed(
-        failed.map(|(key, it)| (key.to_string(), ApiError::conflict(it.message))).collect(),
+        failed.map(|(key, it)| (key.to_string(), ApiError::conflict(it.message))).collect_map(),
         total,
     )
 }

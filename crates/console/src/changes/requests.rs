@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use client::admin::Outcomes;
 use client::{Error, ErrorCode, Response, Topic};
+use protocol::Collect;
 use protocol::api_key::Request;
 use serde_json::Value;
 use terminal::words::quote;
@@ -63,7 +64,7 @@ pub(super) fn only<K, T>(outcomes: Outcomes<K, T>) -> Result<T> {
 pub(super) fn all<K: Display + Ord, T>(outcomes: Outcomes<K, T>) -> Result<()> {
     let total = outcomes.len();
     let failed = outcomes.into_iter().filter_map(|(key, it)| Some((key, it.err()?.into())));
-    none_failed(failed.collect(), total)
+    none_failed(failed.collect_map(), total)
 }
 
 /// Reports the first failure, and how much of the change has taken effect.

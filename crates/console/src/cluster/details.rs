@@ -1,6 +1,6 @@
 //! The state that takes requests to every broker: the health snapshot, sizes, offsets and rates.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use client::probe::{Probe, join_all};
 use client::{Address, Error, ErrorCode, TopicPartition};
@@ -9,6 +9,7 @@ use inspection::quorum::QuorumState;
 use inspection::{
     Collected, LogDir, Snapshot, Topology, collected, describe_log_dirs, indexes_by_topic,
 };
+use protocol::Collect;
 use protocol::generated::ListOffsetsRequest;
 use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
 use tokio::time::{Instant, timeout};
@@ -165,7 +166,7 @@ async fn log_dirs(
     address: &Address,
 ) -> Result<Vec<LogDir>> {
     let hosted = topology.partitions.iter().filter(|(_, state)| state.replicas.contains(&id));
-    let hosted: BTreeSet<_> = hosted.map(|(partition, _)| partition).collect();
+    let hosted = hosted.map(|(partition, _)| partition).collect_set();
     let probe = clients.probe.with_timeout_min(CALL_TIMEOUT);
     let describing = async {
         collected(describe_log_dirs(&probe, address, &hosted).await).map_err(ApiError::unavailable)

@@ -1,10 +1,9 @@
 //! Brokers, their disks and the controller quorum: a pure function of the topology and the details.
 
-use std::collections::BTreeMap;
-
 use inspection::findings::out_of_sync;
 use inspection::quorum::{QuorumReplica, QuorumState};
 use inspection::{LogDir, Topology};
+use protocol::Collect;
 use serde::Serialize;
 
 use super::Details;
@@ -74,7 +73,7 @@ pub(crate) fn brokers<'a>(topology: &Topology, details: &'a Details) -> Vec<Brok
         let disks = details.log_dirs.get(&id).map(|all| all.iter().map(Disk::of).collect());
         (id, BrokerRow { id, address, state, disks, ..BrokerRow::default() })
     });
-    let mut rows: BTreeMap<_, _> = registered.collect();
+    let mut rows = registered.collect_map();
     for (partition, state) in &topology.partitions {
         for &id in &state.replicas {
             let row = rows.entry(id).or_insert_with(|| BrokerRow { id, ..BrokerRow::default() });

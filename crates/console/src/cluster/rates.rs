@@ -9,6 +9,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
+use protocol::Collect;
 use protocol::topic_names::is_internal;
 use serde::Serialize;
 
@@ -84,7 +85,7 @@ impl Rates {
         });
         let recent = time_ms - CLUSTER_HISTORY_MS..time_ms;
         let kept = self.cluster.iter().copied().filter(|it| recent.contains(&it.time_ms));
-        Self { cluster: kept.chain([sample]).collect(), topics: topics.collect() }
+        Self { cluster: kept.chain([sample]).collect(), topics: topics.collect_map() }
     }
 }
 

@@ -3,11 +3,10 @@
 //! The list starts from the partition leaders, so it includes transactions that no coordinator
 //! knows. A transaction counts as hanging only if the health check says so.
 
-use std::collections::{BTreeMap, BTreeSet};
-
 use client::probe::{Probe, join_all};
 use inspection::findings::hanging_transactions;
 use inspection::{CoordinatedTransaction, OpenTransaction, collected, coordinated_at, idle_at};
+use protocol::Collect;
 use serde::Serialize;
 
 use super::{Details, Gap};
@@ -44,7 +43,7 @@ pub(crate) async fn list(probe: &Probe, details: &Details) -> (Vec<TransactionRo
     if open.is_empty() {
         return (Vec::new(), gaps);
     }
-    let producers: BTreeSet<_> = open.iter().map(|it| it.producer_id).collect();
+    let producers = open.iter().map(|it| it.producer_id).collect_set();
     let requests: Vec<_> =
         brokers.iter().map(|it| coordinated_at(probe, it.1, &producers)).collect();
     for (response, (id, _)) in join_all(requests).await.into_iter().zip(&brokers) {
@@ -65,7 +64,7 @@ fn rows(
     let by_partition = coordinated.iter().flat_map(|transaction| {
         transaction.partitions.iter().map(move |it| ((transaction.producer_id, it), transaction))
     });
-    let by_partition: BTreeMap<_, _> = by_partition.collect();
+    let by_partition = by_partition.collect_map();
     let hanging = hanging_transactions(&details.snapshot).unwrap_or_default();
     let rows = open.iter().map(|open| {
         let described = by_partition.get(&(open.producer_id, &open.partition));

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use rest::{Method, path_segment};
 use security::{HIDDEN, Secret};
 use serde::Deserialize;
@@ -40,9 +41,9 @@ impl Config {
         let invalid = |_| ApiError::unavailable("the worker's response is not a configuration");
         let stored = BTreeMap::<String, Option<String>>::deserialize(&stored).map_err(invalid)?;
         let nulls = stored.iter().filter(|(_, value)| value.is_none());
-        let null_keys = nulls.map(|(key, _)| key.clone()).collect();
+        let null_keys = nulls.map(|(key, _)| key.clone()).collect_set();
         let values = stored.into_iter().filter_map(|(key, it)| Some((key, Secret::new(it?))));
-        let values: Values = values.collect();
+        let values: Values = values.collect_map();
         Ok(Self { null_keys, ..Self::declared(connect, values).await })
     }
 
@@ -61,7 +62,7 @@ impl Config {
             let text = |field: &str| entry["definition"][field].as_str().map(str::to_owned);
             text("name").zip(text("type"))
         });
-        Self { values, types: types.collect(), ..Self::default() }
+        Self { values, types: types.collect_map(), ..Self::default() }
     }
 
     pub(crate) fn path(name: &str) -> String {
@@ -86,7 +87,7 @@ impl Config {
     }
 
     pub(crate) fn all_shown(&self) -> BTreeMap<&str, Option<&str>> {
-        self.keys().map(|key| (key, self.shown(key))).collect()
+        self.keys().map(|key| (key, self.shown(key))).collect_map()
     }
 
     /// Removes the hidden values from an error of the worker.

@@ -8,6 +8,7 @@ use client::probe::join_all;
 use client::{Admin, OffsetAndMetadata, TopicPartition};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use inspection::{Topology, indexes_by_topic};
+use protocol::Collect;
 use protocol::sync::lock;
 use protocol::topic_names::CONSUMER_OFFSETS;
 
@@ -64,7 +65,7 @@ pub(super) async fn groups(
         .partitions
         .iter()
         .filter(|(it, state)| it.topic == CONSUMER_OFFSETS && state.leader.is_none());
-    let hosts: BTreeSet<i32> = offline.flat_map(|(_, state)| state.replicas.clone()).collect();
+    let hosts: BTreeSet<i32> = offline.flat_map(|(_, state)| state.replicas.clone()).collect_set();
     gaps.extend(hosts.into_iter().map(|id| Gap::new(id, "its groups have no coordinator")));
     groups.sort_unstable_by(|a, b| a.listing.group_id.cmp(&b.listing.group_id));
     // While a coordinator moves, two brokers may list its groups.

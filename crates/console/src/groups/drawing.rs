@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use client::group::streams::{NodeKind, Subtopology, Topology, TopologyNode};
+use protocol::Collect;
 use serde::Serialize;
 
 /// A sub-topology.
@@ -40,8 +41,8 @@ fn nodes(subtopology: Subtopology) -> Vec<TopologyNode> {
         return subtopology.nodes;
     }
     let node = |name: String, kind, successors| TopologyNode { name, kind, successors };
-    let inputs = NodeKind::Source(subtopology.input_topics().map(Into::into).collect());
-    let changelogs = NodeKind::Processor(subtopology.changelog_topics.into_keys().collect());
+    let inputs = NodeKind::Source(subtopology.input_topics().map(Into::into).collect_set());
+    let changelogs = NodeKind::Processor(subtopology.changelog_topics.into_keys().collect_set());
     let sinks = subtopology.repartition_sink_topics;
     let mut nodes = vec![
         node("Input topics".into(), inputs, ["All processors".into()].into()),
@@ -55,7 +56,7 @@ fn drawn(TopologyNode { name, kind, successors }: TopologyNode) -> DrawnNode {
     let (kind, details) = match kind {
         NodeKind::Source(topics) => ("source", topics),
         NodeKind::Processor(stores) => ("processor", stores),
-        NodeKind::Sink(topic) => ("sink", topic.into_iter().collect()),
+        NodeKind::Sink(topic) => ("sink", topic.into_iter().collect_set()),
     };
     DrawnNode { name, kind, details, successors }
 }

@@ -18,6 +18,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use client::TopicPartition;
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
@@ -199,7 +200,7 @@ fn poll_cost(previous: Duration, elapsed: Duration, is_complete: bool) -> Durati
 }
 
 fn partitions_of<'a>(commits: &[&'a [Position]]) -> BTreeSet<&'a TopicPartition> {
-    commits.iter().copied().flatten().map(|(partition, _)| &**partition).collect()
+    commits.iter().copied().flatten().map(|(partition, _)| &**partition).collect_set()
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use std::sync::Arc;
 use client::TopicPartition;
 use client::admin::ShareOffset;
 use inspection::Topology;
+use protocol::Collect;
 
 use crate::json::Long;
 use crate::lag::{Lag, NO_COMMIT, Position};
@@ -28,8 +29,8 @@ impl Positions {
         topology: &Topology,
         names: &mut BTreeSet<Arc<TopicPartition>>,
     ) -> Self {
-        let mut offsets = BTreeMap::from_iter(assigned.map(|it| (it.clone(), NO_COMMIT)));
-        let assigned_topics = offsets.keys().map(|it| it.topic.clone()).collect();
+        let mut offsets = assigned.map(|it| (it.clone(), NO_COMMIT)).collect_map();
+        let assigned_topics = offsets.keys().map(|it| it.topic.clone()).collect_set();
         offsets.extend(committed);
         let mut all = Vec::with_capacity(offsets.len());
         for (partition, offset) in offsets {
@@ -52,7 +53,10 @@ impl Positions {
     ) -> Self {
         let starts = offsets.iter().filter_map(|(key, it)| Some((key.clone(), it.start_offset?)));
         let backlogs = offsets.iter().filter_map(|(key, it)| Some((key.clone(), it.lag?)));
-        Self { backlogs: backlogs.collect(), ..Self::of(starts, [].into_iter(), topology, names) }
+        Self {
+            backlogs: backlogs.collect_map(),
+            ..Self::of(starts, [].into_iter(), topology, names)
+        }
     }
 
     /// Lowers the distance from a position to the end to the backlog.

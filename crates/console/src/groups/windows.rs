@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::probe::{Probe, join_all};
 use client::{Address, TopicPartition};
 use inspection::Topology;
+use protocol::Collect;
 use protocol::generated::{DescribeShareGroupOffsetsRequest, describe_share_group_offsets_request};
 use serde::Serialize;
 
@@ -35,7 +36,7 @@ pub(super) async fn windows(
     for (_, address) in topology.unfenced().filter(|(id, _)| leaders.contains(id)) {
         requests.push(windows_at(probe, address, group));
     }
-    join_all(requests).await.into_iter().flatten().flatten().collect()
+    join_all(requests).await.into_iter().flatten().flatten().collect_map()
 }
 
 async fn windows_at(

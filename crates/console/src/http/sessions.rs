@@ -17,6 +17,7 @@ use axum::http::header::{COOKIE, ORIGIN};
 use axum::http::{HeaderMap, StatusCode};
 use client::Address;
 use futures_util::{StreamExt, stream};
+use protocol::Collect;
 use protocol::address::split_host_port;
 use protocol::sync::lock;
 use security::Secret;
@@ -201,7 +202,7 @@ impl Sessions {
 
     /// The brokers that the identities of the sessions know.
     fn discovered(&self) -> BTreeSet<Address> {
-        lock(&self.by_digest).values().flat_map(|session| session.identity.brokers()).collect()
+        lock(&self.by_digest).values().flat_map(|session| session.identity.brokers()).collect_set()
     }
 
     async fn identify(

@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use client::ErrorCode;
 use client::admin::OffsetSpec;
+use protocol::Collect;
 use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -73,7 +74,7 @@ impl Follow {
             busy_leaders: BTreeSet::new(),
             fetching: BTreeSet::new(),
             backing_off: BTreeSet::new(),
-            unplaced: ids.into_iter().collect(),
+            unplaced: ids.into_iter().collect_set(),
             gaps,
             fetch_counts: BTreeMap::new(),
         };
@@ -176,7 +177,7 @@ impl Follow {
             }
         }
         let unplaced = self.unplaced.iter().map(|id| (*id, self.tail.positions.get(id).copied()));
-        let unplaced = unplaced.collect();
+        let unplaced = unplaced.collect_map();
         let (mut reader, mode, started_ms) = (self.reader.clone(), self.mode, self.started_ms);
         self.tasks.spawn(async move {
             sleep(REFRESH_INTERVAL).await;
@@ -204,7 +205,7 @@ async fn place(
         let wanted = position.or_else(|| since.get(&id).copied());
         Some((id, closest(wanted, *starts.get(&id)?, *ends.get(&id)?)))
     });
-    placed.collect()
+    placed.collect_map()
 }
 
 /// The start is listed after the end, so retention may have moved it beyond the end.

@@ -1,6 +1,7 @@
 //! The records that a request selects: a topic, bounds and search conditions.
 
 use client::admin::OffsetSpec;
+use protocol::Collect;
 use serde::Deserialize;
 
 use super::columns::Columns;
@@ -72,7 +73,7 @@ impl Selection {
             Some(cursor) => {
                 ranges::parse(cursor).ok_or_else(|| ApiError::bad_request("invalid cursor"))?
             }
-            None => ids.iter().map(|id| (*id, self.offset.unwrap_or(0)..i64::MAX)).collect(),
+            None => ids.iter().map(|id| (*id, self.offset.unwrap_or(0)..i64::MAX)).collect_map(),
         };
         let start = self.since.map_or(OffsetSpec::Earliest, OffsetSpec::Timestamp);
         let starts = reader.offsets(&ids, start, &mut gaps).await;

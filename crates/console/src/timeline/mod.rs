@@ -15,6 +15,7 @@ use std::sync::{Arc, Mutex};
 use client::{Cluster, TopicPartition};
 use inspection::quorum::QuorumState;
 use inspection::{PartitionState, Topology};
+use protocol::Collect;
 use protocol::sync::lock;
 use serde::Serialize;
 
@@ -89,8 +90,14 @@ impl Observation {
             .log_dirs
             .iter()
             .map(|(id, all)| (*id, all.iter().filter(|it| it.is_offline).count()))
-            .collect();
-        Some(Self { is_reachable, brokers: brokers.collect(), failed_disks, topology, controller })
+            .collect_map();
+        Some(Self {
+            is_reachable,
+            brokers: brokers.collect_map(),
+            failed_disks,
+            topology,
+            controller,
+        })
     }
 
     fn is_down(&self, node: i32) -> bool {
@@ -159,7 +166,7 @@ impl Timeline {
     }
 
     fn update_outages(&mut self, now_ms: i64, now: &Observation) {
-        let mut down: BTreeSet<_> = now.brokers.keys().filter(|id| now.is_down(**id)).collect();
+        let mut down = now.brokers.keys().filter(|id| now.is_down(**id)).collect_set();
         for outage in self.outages.iter_mut().filter(|outage| outage.to_ms.is_none()) {
             outage.to_ms = (!down.remove(&outage.node)).then_some(now_ms);
         }
@@ -184,7 +191,7 @@ fn node_changes(now_ms: i64, before: &Observation, now: &Observation) -> Event {
         (false, true) => event.add_cause(Severity::Ok, "cluster reachable again".into()),
         _ => {}
     }
-    for id in BTreeSet::from_iter(before.brokers.keys().chain(now.brokers.keys())) {
+    for id in before.brokers.keys().chain(now.brokers.keys()).collect_set() {
         let (severity, verb) = match (before.brokers.get(id), now.brokers.get(id)) {
             (old, new) if old == new => continue,
             (_, None) => (Severity::Info, "removed"),

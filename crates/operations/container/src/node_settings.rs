@@ -5,6 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, Result, bail, ensure};
 use config::{Base, ConfigWarning, Settings, Sources};
+use protocol::Collect;
 
 use super::environment::{Environment, mentions_security};
 use crate::machine::Machine;
@@ -120,14 +121,16 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
         let keys = ["listeners", "advertised.listeners", "controller.listener.names"];
         let entries = keys.into_iter().flat_map(|key| self.list(key));
         let names = entries.filter_map(|entry| entry.split(':').next().map(str::to_uppercase));
-        names.map(|name| (name.clone(), map.get(&name).cloned().unwrap_or(name))).collect()
+        names.map(|name| (name.clone(), map.get(&name).cloned().unwrap_or(name))).collect_map()
     }
 
     /// The given `listener.security.protocol.map`, in upper case.
     pub(super) fn protocol_map(&self) -> BTreeMap<String, String> {
         let map = self.get("listener.security.protocol.map").unwrap_or_default().to_uppercase();
         let pairs = map.split(',').filter_map(|pair| pair.split_once(':'));
-        pairs.map(|(name, protocol)| (name.trim().to_owned(), protocol.trim().to_owned())).collect()
+        pairs
+            .map(|(name, protocol)| (name.trim().to_owned(), protocol.trim().to_owned()))
+            .collect_map()
     }
 
     pub(super) fn overrides(&self) -> Vec<String> {
@@ -161,7 +164,7 @@ impl<'a, 'm> NodeSettings<'a, 'm> {
         let keys = config::broker_keys().map(|key| key.name.to_owned());
         let keys = keys.chain(environment.iter().map(|(name, _)| key_of_variable(name)));
         let keys = keys.chain(self.file_values.keys().chain(self.overrides.keys()).cloned());
-        Ok(keys.filter_map(|key| settings.given(&key).map(|it| (key, it.to_owned()))).collect())
+        Ok(keys.filter_map(|key| settings.given(&key).map(|it| (key, it.to_owned()))).collect_map())
     }
 
     /// Whether a value refers to the variable for `key`, as in `${env:KAFKA_ADMIN_PASSWORD}`.

@@ -8,7 +8,7 @@ use client::admin::{
     TopicDescription,
 };
 use client::{Admin, OffsetAndMetadata, TopicPartition};
-use protocol::ErrorCode;
+use protocol::{Collect, ErrorCode};
 
 use crate::Warn;
 use crate::failure::{execution_failure, plain_failure};
@@ -110,7 +110,7 @@ impl ClusterGroups {
     /// Commits offsets for a group without members.
     pub async fn commit(&self, group: &str, offsets: &BTreeMap<TopicPartition, i64>) -> Result<()> {
         let offsets = offsets.iter().map(|(it, offset)| (it.clone(), (*offset).into()));
-        let outcomes = self.admin.alter_consumer_group_offsets(group, &offsets.collect()).await;
+        let outcomes = self.admin.alter_consumer_group_offsets(group, &offsets.collect_map()).await;
         outcomes.into_values().try_for_each(|outcome| Ok(outcome.map_err(plain_failure)?))
     }
 

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::OffsetSpec;
 use client::{Admin, TopicPartition};
+use protocol::Collect;
 
 /// The names of the first few partitions, and the number of the others.
 pub fn some_names(partitions: &[TopicPartition]) -> String {
@@ -24,5 +25,5 @@ pub async fn list<'a>(
 ) -> BTreeMap<TopicPartition, client::Result<Option<i64>>> {
     let partitions: Vec<_> = partitions.into_iter().cloned().collect();
     let listed = admin.list_offsets(&partitions, spec).await.into_iter();
-    listed.map(|(key, listed)| (key, listed.map(|it| it.map(|it| it.offset)))).collect()
+    listed.map(|(key, listed)| (key, listed.map(|it| it.map(|it| it.offset)))).collect_map()
 }

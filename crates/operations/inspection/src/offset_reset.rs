@@ -8,6 +8,7 @@ use anyhow::{Result, bail};
 use client::TopicPartition;
 use client::admin::OffsetSpec;
 use client::exception::Exception;
+use protocol::Collect;
 use terminal::measures::join;
 
 use crate::failure::execution_failure;
@@ -72,7 +73,7 @@ impl ResetTarget {
             Self::Timestamp(at_ms) => since(groups, partitions, at_ms, adjustments).await,
             Self::Offsets(wanted) => within_range(groups, wanted, adjustments).await,
             Self::Offset(offset) => {
-                let wanted = partitions.iter().map(|it| (it.clone(), offset)).collect();
+                let wanted = partitions.iter().map(|it| (it.clone(), offset)).collect_map();
                 within_range(groups, wanted, adjustments).await
             }
             Self::Shift(count) => {
@@ -88,7 +89,7 @@ pub async fn check_partitions(
     groups: &ClusterGroups,
     partitions: &BTreeSet<TopicPartition>,
 ) -> Result<()> {
-    let names = partitions.iter().map(|it| it.topic.clone()).collect();
+    let names = partitions.iter().map(|it| it.topic.clone()).collect_set();
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
     let mut leaders = BTreeMap::new();
     for (name, topic) in topics {
@@ -213,5 +214,5 @@ async fn within_range(
         adjustments.push(Adjustment::OutOfRange { partition: partition.clone(), offset, nearest });
         (partition, nearest)
     });
-    Ok(offsets.collect())
+    Ok(offsets.collect_map())
 }

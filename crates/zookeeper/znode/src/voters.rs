@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
 use protocol::ids::LeaderEpoch;
 use protocol::mutant;
 
@@ -55,11 +56,11 @@ impl View {
     pub fn agreed_voters(&self) -> BTreeSet<i32> {
         // Only the leader's file has the addresses for the log.
         let own = self.configured.get(&self.leader).into_iter().flatten().copied();
-        mutant!(the_leaders_file_alone_changes_the_voters { return own.collect(); });
+        mutant!(the_leaders_file_alone_changes_the_voters { return own.collect_set(); });
         // A server that is replaced keeps its vote until its replacement has one.
         let is_growing = self.expected_servers().next().is_some();
         let kept = self.voters.iter().copied().filter(|id| is_growing || !self.is_omitted(*id));
-        kept.chain(own.filter(|id| self.is_agreed(*id, true))).collect()
+        kept.chain(own.filter(|id| self.is_agreed(*id, true))).collect_set()
     }
 
     /// Whether the files replace the leader with a server that the leader's own file lacks. Only
@@ -96,7 +97,7 @@ impl View {
         let has_majority = target.iter().filter(|id| is_ready(id)).count() > target.len() / 2;
         let reachable =
             target.iter().copied().filter(|id| is_ready(id) || self.voters.contains(id));
-        has_majority.then(|| self.changes(&reachable.chain([self.leader]).collect()))
+        has_majority.then(|| self.changes(&reachable.chain([self.leader]).collect_set()))
     }
 
     /// The servers without a vote that the leader or a staying voter lists, and no majority omits.

@@ -9,6 +9,7 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use connect::{ConnectorDefinition, Method, path_segment};
+use protocol::Collect;
 use protocol::nearest::nearest;
 use serde_json::{Value, json};
 use terminal::arguments::OptionSpec;
@@ -88,7 +89,7 @@ fn plan(session: &Session, connector: &mut ConnectorDefinition) -> Result<Change
 fn warn_of_misspelt_keys(connector: &ConnectorDefinition, result: &Value) {
     let ConnectorDefinition { name, config, .. } = connector;
     let configs = result["configs"].as_array().into_iter().flatten();
-    let known: BTreeSet<_> = configs.filter_map(|it| it["definition"]["name"].as_str()).collect();
+    let known = configs.filter_map(|it| it["definition"]["name"].as_str()).collect_set();
     for key in config.keys().filter(|key| !known.contains(key.as_str())) {
         if let Some(meant) = nearest(key, known.iter().copied())
             && !config.contains_key(meant)

@@ -8,6 +8,7 @@ use anyhow::Result;
 use config::HostPort;
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use protocol::Collect;
 use quorum::{Backup, METADATA_DIRECTORY};
 use storage::checkpoint::MetaPropertiesVersion;
 use storage::directories::read_meta_properties;
@@ -40,7 +41,7 @@ pub(super) fn read_volume(directory: &Path) -> Result<Option<Volume>> {
             return None;
         }
         let logged = Backup::read(&*disk, directory).await.ok()?.voters();
-        let voters = logged.iter().flat_map(|it| it.iter()).map(|voter| voter.key.id).collect();
+        let voters = logged.iter().flat_map(|it| it.iter()).map(|voter| voter.key.id).collect_set();
         Some(Volume { id: meta.node_id, cluster: meta.cluster_id, voters, obstacle: None })
     })
 }

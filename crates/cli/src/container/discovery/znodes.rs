@@ -7,6 +7,7 @@
 use anyhow::Result;
 use config::BrokerConfig;
 use net::transport::Address;
+use protocol::Collect;
 use serde_json::{Map, Value, json};
 use zookeeper_shell::Registry;
 
@@ -39,7 +40,7 @@ pub(super) fn exchange(registry: &Registry, own: &Member) -> Result<View> {
         members: members.filter_map(|(token, data)| decode(token, &data)).collect(),
         known: known
             .filter_map(|(id, name)| Some((id.parse().ok()?, String::from_utf8(name).ok()?)))
-            .collect(),
+            .collect_map(),
     })
 }
 

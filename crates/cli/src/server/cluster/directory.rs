@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, bail};
 use config::BrokerConfig;
+use protocol::Collect;
 
 use crate::process::running::RunningNode;
 use crate::server::credentials::KEY_STORE;
@@ -118,7 +119,7 @@ impl ClusterDirectory {
             let node = self.nodes.iter().find(|node| node.config_file() == file)?;
             Some((node.id, process))
         });
-        Ok(running.collect())
+        Ok(running.collect_map())
     }
 }
 

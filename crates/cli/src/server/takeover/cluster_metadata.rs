@@ -1,12 +1,11 @@
 //! The node's copy of the cluster metadata: its feature levels, and what is in use that Klamm does
 //! not serve.
 
-use std::collections::BTreeSet;
-
 use config::{BrokerConfig, topic_warnings};
 use context::metadata_records::MetadataLogError;
 use metadata::features::{METADATA_VERSION, supported_ranges};
 use metadata::image::{MetadataImage, ResourceKind};
+use protocol::Collect;
 
 use super::report::{Area, Report};
 use crate::failure::message;
@@ -53,7 +52,7 @@ fn judge(image: &MetadataImage, lacks_store: bool, area: &mut Area<'_>) {
     if let count @ 1.. = image.unknown().count() {
         area.differs(format_args!("records of unknown types are kept, but ignored: {count}"));
     }
-    let users: BTreeSet<_> = image.scram().iter().map(|(_, user, _)| user).collect();
+    let users = image.scram().iter().map(|(_, user, _)| user).collect_set();
     area.ok(format_args!(
         "topics: {}, SCRAM users: {}, ACLs: {}, delegation tokens: {}",
         image.topics().iter().count(),

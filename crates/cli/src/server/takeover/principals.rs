@@ -6,6 +6,7 @@ use std::net::{IpAddr, Ipv4Addr};
 
 use config::{BrokerConfig, SecuredListener};
 use metadata::image::{MetadataImage, ScramMechanism};
+use protocol::Collect;
 use security::Principal;
 use security::acl::{Action, Operation, Policy, Resource};
 use security::sasl::Mechanism;
@@ -107,7 +108,7 @@ fn own_principal(
 /// The node's address is not known, so any that an ACL names counts.
 fn has_cluster_action(policy: &Policy, image: &MetadataImage, principal: &Principal) -> bool {
     let named = image.acls().iter().filter_map(|acl| acl.host.split('/').next()?.parse().ok());
-    let hosts: BTreeSet<IpAddr> = named.chain([Ipv4Addr::UNSPECIFIED.into()]).collect();
+    let hosts: BTreeSet<IpAddr> = named.chain([Ipv4Addr::UNSPECIFIED.into()]).collect_set();
     hosts.into_iter().any(|host| {
         let (operation, resource) = (Operation::ClusterAction, Resource::Cluster);
         let action = Action { principal, host, operation, resource };

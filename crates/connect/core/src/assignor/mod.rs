@@ -14,6 +14,8 @@ mod workload;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use self::balance::{Balance, Position};
 pub use self::workload::{ConnectorJobs, Workload, required_classes};
 use crate::job::Job;
@@ -124,7 +126,7 @@ impl Assignor {
             self.delayed.contains(job) || self.owners.get(job).is_some_and(has_departed)
         };
         let is_delayed = |job: &Job| remaining_ms > 0 && !claims.contains_key(job) && is_lost(job);
-        self.delayed = workload.jobs().filter(is_delayed).collect();
+        self.delayed = workload.jobs().filter(is_delayed).collect_set();
         if self.delayed.is_empty() { 0 } else { i32::try_from(remaining_ms).unwrap_or(i32::MAX) }
     }
 

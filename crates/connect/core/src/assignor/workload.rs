@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use crate::job::{Job, TaskId};
 
 const CLASS_KEYS: [&str; 4] =
@@ -66,7 +68,10 @@ pub fn required_classes<'a>(value_of: impl Fn(&str) -> Option<&'a str>) -> BTree
         keys.extend(aliases.map(|alias| format!("{chain}.{}.type", alias.trim())));
     }
     let classes = keys.iter().filter_map(|key| value_of(key)).map(str::trim);
-    classes.filter(|class| !class.is_empty() && !class.contains("${")).map(str::to_owned).collect()
+    classes
+        .filter(|class| !class.is_empty() && !class.contains("${"))
+        .map(str::to_owned)
+        .collect_set()
 }
 
 fn is_alias(name: &str, class: &str) -> bool {

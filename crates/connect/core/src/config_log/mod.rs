@@ -13,6 +13,7 @@ mod writes;
 use std::collections::BTreeMap;
 use std::mem;
 
+use protocol::Collect;
 use security::ConfigMap;
 
 use crate::assignor::{ConnectorJobs, Workload, required_classes};
@@ -147,7 +148,7 @@ impl ConfigLog {
             let classes = required_classes(|key| config.get(key));
             (name.clone(), ConnectorJobs { task_count: self.task_count(name), classes })
         });
-        Workload { config_offset: self.offset, connectors: connectors.collect() }
+        Workload { config_offset: self.offset, connectors: connectors.collect_map() }
     }
 
     pub fn session_key(&self) -> Option<&SessionKey> {

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
+
 use super::HerderCore;
 use super::counters::Counters;
 use super::messages::RunId;
@@ -70,8 +72,8 @@ impl HerderCore {
             let tasks = self.config.tasks(name).map(|(id, _)| Job::Task(id));
             tasks.chain([Job::Connector(name.clone())])
         });
-        let jobs: BTreeSet<Job> = jobs.collect();
-        let owner_urls = jobs.iter().map(|job| (job.clone(), url.into())).collect();
+        let jobs: BTreeSet<Job> = jobs.collect_set();
+        let owner_urls = jobs.iter().map(|job| (job.clone(), url.into())).collect_map();
         Some(Generation {
             id: self.generation_id.saturating_add(1),
             // No other worker has the key, so internal requests are rejected.

@@ -2,6 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use protocol::Collect;
+
 use super::event::Leadership;
 use crate::assignor::{Assignor, Member, Workload};
 use crate::job::Job;
@@ -36,7 +38,7 @@ impl Leader {
         workload: &Workload,
         subscriptions: &BTreeMap<String, Subscription>,
     ) -> BTreeMap<String, Assignment> {
-        self.urls = subscriptions.iter().map(|(id, it)| (id.clone(), it.url.clone())).collect();
+        self.urls = subscriptions.iter().map(|(id, it)| (id.clone(), it.url.clone())).collect_map();
         self.discovered.retain(|id, _| subscriptions.contains_key(id));
         let members = Vec::from_iter(subscriptions.iter().map(|(id, subscription)| {
             let plugins = subscription.plugins().or_else(|| self.discovered.get(id));
@@ -45,8 +47,8 @@ impl Leader {
         let leader = members.iter().find(|member| member.id == self.member_id);
         let leader = *leader.expect("the leader's id is taken from the subscriptions");
         let assignments = self.assignor.assign(now_ms, workload, leader, &members);
-        self.revoked_jobs = assignments.iter().flat_map(|it| &it.revoked).cloned().collect();
-        subscriptions.keys().cloned().zip(assignments).collect()
+        self.revoked_jobs = assignments.iter().flat_map(|it| &it.revoked).cloned().collect_set();
+        subscriptions.keys().cloned().zip(assignments).collect_map()
     }
 
     pub(super) fn record_plugins(&mut self, member_id: &str, plugins: BTreeSet<String>) {
@@ -56,6 +58,6 @@ impl Leader {
     pub(super) fn leadership(&self) -> Leadership {
         let owners = self.assignor.owners().iter();
         let owners = owners.filter_map(|(job, id)| Some((job.clone(), self.urls.get(id)?.clone())));
-        Leadership { revoked_jobs: self.revoked_jobs.clone(), owner_urls: owners.collect() }
+        Leadership { revoked_jobs: self.revoked_jobs.clone(), owner_urls: owners.collect_map() }
     }
 }

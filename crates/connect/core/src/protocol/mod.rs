@@ -15,6 +15,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::str::FromStr;
 
+use protocol::Collect;
 use protocol::wire::{DecodeError, EncodeError, Reader, Writer};
 
 use crate::job::{Job, TaskId};
@@ -196,7 +197,7 @@ fn read_jobs(reader: &mut Reader<'_>) -> Result<BTreeSet<Job>, DecodeError> {
             task => Job::Task(TaskId { connector: connector.to_owned(), task }),
         })
     });
-    Ok(jobs.collect())
+    Ok(jobs.collect_set())
 }
 
 /// Never writes null, for which a Java worker creates a list that it then fails to modify.

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::sync::Mutex;
 
 use connect_tasks::variables::Resolved;
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::io::{AsyncBufReadExt, AsyncRead, AsyncReadExt, BufReader};
 use tracing::Level;
@@ -75,7 +76,7 @@ pub(super) fn child_levels(worker: BTreeMap<String, LevelFilter>) -> LogLevels {
     let own = worker.into_iter().filter(|(_, level)| Some(*level) != root);
     let own =
         own.map(|(logger, level)| (logger, level.into_level().unwrap_or(Level::ERROR).into()));
-    own.chain([(String::new(), enabled_level())]).collect()
+    own.chain([(String::new(), enabled_level())]).collect_map()
 }
 
 /// The most detailed level that the worker writes for children.

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use connect_api::config::{ConfigDef, ParsedConfig};
 use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text, Value};
 use connect_api::{Error, Result};
+use protocol::Collect;
 
 use super::keys::{self, Configurable};
 use super::maps;
@@ -48,9 +49,9 @@ impl Configurable for ReplaceField {
             keys::distinct(&Vec::from_iter(renames.iter().map(|it| it.0.to_string())));
         java::hash::sort(&mut renamed, |name| java::hash::string(name));
         let rules = Rules {
-            excluded: config.list("exclude").iter().cloned().collect(),
-            included: config.list("include").iter().cloned().collect(),
-            old_names: renamed.into_iter().map(|old| (new_names[&old].clone(), old)).collect(),
+            excluded: config.list("exclude").iter().cloned().collect_set(),
+            included: config.list("include").iter().cloned().collect_set(),
+            old_names: renamed.into_iter().map(|old| (new_names[&old].clone(), old)).collect_map(),
             new_names,
         };
         Ok(Self { rules, nulls: Nulls::of(config), projections: SchemaCache::default() })

@@ -9,6 +9,7 @@ use connect_api::config::KeyError;
 use connect_api::source::SourceConnector;
 use connect_api::{ConfigMap, ConverterRole, Factory, Plugin, Result};
 use java::Pattern;
+use protocol::Collect;
 use protocol::nearest::nearest;
 
 use super::definition::{Definition, TOPIC_CREATION};
@@ -177,7 +178,7 @@ impl Findings {
     }
 
     fn check_unknown_keys(&mut self, definition: &Definition<'_>) {
-        let known: BTreeSet<&str> = definition.keys().map(|key| &*key.name).collect();
+        let known: BTreeSet<&str> = definition.keys().map(|key| &*key.name).collect_set();
         let other_keys = definition.connector_keys.other_keys;
         let connector = connector_of(definition.connector);
         let unknown = definition.config.keys().filter(|key| {

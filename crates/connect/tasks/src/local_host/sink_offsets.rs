@@ -6,6 +6,7 @@ use std::str::FromStr;
 use client::{Admin, ErrorCode, OffsetAndMetadata};
 use connect_api::sink::{SinkConnector, TopicIds};
 use connect_api::{Error, Result, TopicPartition};
+use protocol::Collect;
 use serde_json::value::{RawValue, to_raw_value};
 use serde_json::{Value as Json, json};
 
@@ -50,7 +51,7 @@ pub(super) async fn modify(
         changes.retain(|partition, _| !is_applied || ids.contains_key(partition));
         (is_applied, group.alter(changes).await)
     } else {
-        let changes = group.offsets().await?.into_keys().map(|it| (it, None)).collect();
+        let changes = group.offsets().await?.into_keys().map(|it| (it, None)).collect_map();
         let is_applied = sink.reset_offsets(connector.config(), &changes).await?;
         (is_applied, group.admin.delete_consumer_groups(&[&group.id]).await.into_values().collect())
     };

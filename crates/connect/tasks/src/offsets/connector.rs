@@ -3,7 +3,6 @@
 //! Invariant: the connector's topic takes precedence, and the worker's store is a best-effort copy.
 //! A reset reaches the copy first, because the copy would otherwise reappear.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -13,6 +12,7 @@ use client::{Producer, Record};
 use connect_api::drops::{self, Drops};
 use connect_api::source::{OffsetMap, SourceContext, SourceOffset};
 use connect_api::{Bytes, FileAccess, Result, async_trait};
+use protocol::Collect;
 use tokio::sync::{MappedMutexGuard, Mutex, MutexGuard};
 use tokio::time::{Instant, timeout};
 
@@ -50,9 +50,9 @@ impl ConnectorOffsets {
         let topic = connector.offsets_topic().to_owned();
         let producer = connector.producer_properties(&format!("connector-producer-{owner}"));
         let servers = producer.get("bootstrap.servers").unwrap_or_default().split(',');
-        let servers = BTreeSet::from_iter(servers.map(|server| server.trim().to_owned()));
+        let servers = servers.map(|server| server.trim().to_owned()).collect_set();
         let is_shared = topic == shared.name
-            && servers == config.list("bootstrap.servers").iter().cloned().collect();
+            && servers == config.list("bootstrap.servers").iter().cloned().collect_set();
         let needs_topic = named.is_some() || config.is_exactly_once();
         let mut own_store = None;
         if config.mode() == WorkerMode::Distributed && needs_topic && !is_shared {

@@ -10,6 +10,7 @@ use std::ops::{Range, RangeInclusive};
 
 use connect_api::TopicPartition;
 use connect_api::sink::{LogIdentity, Offsets};
+use protocol::Collect;
 
 /// An offset and the log that it belongs to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -117,7 +118,7 @@ impl Ledger {
     /// The partitions whose log was replaced, with their first position in the new one.
     pub(super) fn replacements(&self) -> BTreeMap<TopicPartition, Position> {
         let replaced = self.0.iter().filter_map(|(key, it)| Some((key, it.replacement?)));
-        replaced.map(|(partition, next)| (partition.clone(), next)).collect()
+        replaced.map(|(partition, next)| (partition.clone(), next)).collect_map()
     }
 
     /// Whether the offsets of a partition may belong to a former log.
@@ -147,7 +148,7 @@ impl Ledger {
         self.0
             .iter()
             .filter_map(|(partition, it)| Some((partition.clone(), it.current()?)))
-            .collect()
+            .collect_map()
     }
 
     /// The part of a task's `proposed` offsets that is valid and new. Those of a replaced log only

@@ -17,6 +17,7 @@ use client::consumer::TopicStamp;
 use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Uuid};
 use connect_api::sink::{Commits, LogIdentity};
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
+use protocol::Collect;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep, timeout};
 
@@ -100,7 +101,7 @@ impl Member {
     /// Moves newly assigned partitions to their stamped offsets. The consumer resets those of a
     /// former topic before it fetches.
     pub(super) async fn resume(&mut self, partitions: &[TopicPartition]) -> Result<()> {
-        let partitions = BTreeSet::from_iter(partitions.iter().cloned());
+        let partitions = partitions.iter().cloned().collect_set();
         let mut backoff = Backoff::default();
         let stamped = loop {
             match self.fetch_offsets(&partitions).await {
@@ -190,7 +191,8 @@ impl Member {
         metrics.count(Measure::CommitSkip, result.is_err().into());
         let result = result.map_err(|_| Error::retriable("offset.flush.timeout.ms has elapsed"))?;
         result.map_err(|error| Error::retriable(error.message()))?;
-        self.ledger.set_committed(&offsets.into_iter().map(|(key, it)| (key, it.offset)).collect());
+        self.ledger
+            .set_committed(&offsets.into_iter().map(|(key, it)| (key, it.offset)).collect_map());
         metrics.count(Measure::Active, self.ledger.uncommitted_count());
         Ok(())
     }
@@ -230,7 +232,7 @@ impl Member {
             let topic_id = take_stamp(metadata.cluster_id().unwrap_or(""), &partition, &mut next);
             (partition, (next, topic_id))
         });
-        Ok(stamped.collect())
+        Ok(stamped.collect_map())
     }
 
     /// The committed offsets, except those of former topics. An unconfirmed topic id is a
@@ -247,7 +249,7 @@ impl Member {
         stamped.retain(|partition, (_, topic_id)| {
             !TopicStamp::is_former(*topic_id, metadata.topic(&partition.topic).map(|it| it.id))
         });
-        Ok(stamped.into_iter().map(|(partition, (next, _))| (partition, next)).collect())
+        Ok(stamped.into_iter().map(|(partition, (next, _))| (partition, next)).collect_map())
     }
 
     /// Leaves the group.

@@ -10,6 +10,7 @@ use std::sync::{Arc, Mutex, OnceLock};
 use client::ConsumerRecord;
 use connect_api::sink::{Commits, LogIdentity, SinkContext, SinkRecord, TopicIds};
 use connect_api::{Error, FileAccess, Origin, Result, TopicPartition, async_trait};
+use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{mpsc, oneshot};
 
@@ -121,7 +122,7 @@ impl SinkContext for Services {
     }
 
     async fn committed(&self, partitions: &[TopicPartition]) -> Result<Commits> {
-        let partitions = partitions.iter().cloned().collect();
+        let partitions = partitions.iter().cloned().collect_set();
         self.call(|result| CommitRequest::Fetch(partitions, result)).await
     }
 

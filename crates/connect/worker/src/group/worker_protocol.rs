@@ -8,6 +8,7 @@ use std::time::Duration;
 use client::group::{Confirmation, GroupProtocol, MemberSubscription, ProtocolMetadata};
 use client::{Bytes, Error, ErrorCode, ErrorKind, Result};
 use connect_core::protocol::{ConnectProtocol, PROTOCOL_TYPE, Subscription};
+use protocol::Collect;
 use tokio::time::{Instant, timeout};
 
 use super::discovery::Discovery;
@@ -44,7 +45,7 @@ impl GroupProtocol for WorkerProtocol {
         members: &[MemberSubscription],
     ) -> Result<BTreeMap<String, Bytes>> {
         let protocol: ConnectProtocol = protocol.parse().map_err(invalid)?;
-        let members: BTreeMap<_, _> = members.iter().filter_map(decode).collect();
+        let members = members.iter().filter_map(decode).collect_map();
         let offset = members.values().map(|member| member.config_offset).fold(-1, i64::max);
         if timeout(self.catch_up_timeout, self.catch_up(offset)).await.is_err() {
             tracing::warn!("assign jobs: the config topic has not been read up to offset {offset}");

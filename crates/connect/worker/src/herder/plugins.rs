@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use connect_tasks::catalog::{self, Interface};
 use connect_tasks::host::{Host, PluginInfo, PluginType};
+use protocol::Collect;
 use tokio::sync::{Notify, watch};
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -48,7 +49,7 @@ impl InstalledPlugins {
     }
 
     pub(super) async fn classes(&self) -> Option<BTreeSet<String>> {
-        Some(self.wait(JOIN_TIMEOUT).await?.iter().map(|plugin| plugin.class.clone()).collect())
+        Some(self.wait(JOIN_TIMEOUT).await?.iter().map(|plugin| plugin.class.clone()).collect_set())
     }
 
     /// Passes the result of each scan to the group, which the worker may have joined without it.

@@ -7,6 +7,7 @@ use connect_core::config_log::ConfigRecord;
 use connect_core::herder::{HerderCore, Input};
 use connect_core::status::Status;
 use connect_core::{Job, RestartRequest, State, TaskId};
+use protocol::Collect;
 use tokio::time::{sleep, timeout};
 
 use super::Herder;
@@ -95,7 +96,7 @@ impl Herder {
                 worker_ids = self.machine().read(|core| {
                     let statuses = core.statuses().jobs().map(|(_, status)| status);
                     let owned = statuses.filter(|status| status.state != State::Unassigned);
-                    owned.map(|status| status.worker_id.clone()).collect()
+                    owned.map(|status| status.worker_id.clone()).collect_set()
                 });
                 worker_ids.remove(&self.0.parts.worker_id);
             }

@@ -6,6 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
+use protocol::Collect;
 use protocol::sync::lock;
 use serde::Serialize;
 use tracing::level_filters::LevelFilter;
@@ -62,7 +63,7 @@ impl Loggers {
         let Some(level) = parse_level(level) else { return BTreeSet::new() };
         let mut modified_ms = lock(&self.modified_ms);
         let known = self.filter.levels();
-        let mut selected: BTreeSet<String> = known.keys().cloned().collect();
+        let mut selected: BTreeSet<String> = known.keys().cloned().collect_set();
         if !namespace.eq_ignore_ascii_case("root") {
             let equivalents = EQUIVALENTS.iter().filter(|(name, _)| name.starts_with(namespace));
             let prefixes = equivalents.flat_map(|(_, modules)| *modules).chain([&namespace]);
@@ -82,6 +83,6 @@ impl Loggers {
             let last_modified = modified_ms.get(&logger).copied();
             (logger, LoggerLevel { level: level.to_string().to_uppercase(), last_modified })
         };
-        self.filter.levels().into_iter().map(describe).collect()
+        self.filter.levels().into_iter().map(describe).collect_map()
     }
 }

@@ -11,6 +11,7 @@ use connect_tasks::WorkerConfig;
 use connect_tasks::host::PluginInfo;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Method, StatusCode, Uri};
+use protocol::Collect;
 use rest::{RestRequest, path_segment};
 
 use super::adapters::RestClient;
@@ -101,7 +102,7 @@ impl PluginDirectory for RestClient {
             return Err(Error::failed(response.error_message()));
         }
         let plugins: Vec<PluginInfo> = parse_json(&response.body)?;
-        Ok(plugins.into_iter().map(|plugin| plugin.class).collect())
+        Ok(plugins.into_iter().map(|plugin| plugin.class).collect_set())
     }
 }
 

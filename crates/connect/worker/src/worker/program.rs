@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use connect_api::{Plugin, Plugins};
 use connect_tasks::WorkerMode;
+use protocol::Collect;
 use terminal::logging;
 use terminal::signals::{OnHangup, Signals, StopSignal};
 use tokio::runtime::Runtime;
@@ -96,7 +97,7 @@ impl LogFilter for reload::Handle<Targets, Registry> {
     fn levels(&self) -> BTreeMap<String, LevelFilter> {
         let targets = self.clone_current().unwrap_or_default();
         let root = ("root".to_owned(), targets.default_level().unwrap_or(LevelFilter::OFF));
-        targets.into_iter().chain([root]).collect()
+        targets.into_iter().chain([root]).collect_map()
     }
 
     fn set_level(&self, logger: &str, level: LevelFilter) {

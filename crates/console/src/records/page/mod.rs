@@ -12,6 +12,7 @@ mod tests;
 
 use std::collections::BTreeMap;
 
+use protocol::Collect;
 use serde::Serialize;
 
 use super::chunk::{Chunk, WalkError, Walker};
@@ -57,7 +58,7 @@ pub(super) struct Progress {
 impl Page {
     pub(super) fn new(ranges: Ranges, order: Order, filter: Filter, limit: usize) -> Self {
         let offset_count = ranges.values().map(|it| (it.end - it.start) as f64).sum();
-        let scans = ranges.into_iter().map(|(id, it)| (id, Scan::new(id, it, order))).collect();
+        let scans = ranges.into_iter().map(|(id, it)| (id, Scan::new(id, it, order))).collect_map();
         let best = Best { limit, rows: BTreeMap::new(), cutoff: None, overflow: BTreeMap::new() };
         let columns = Columns::default();
         Self { filter, columns, scans, best, offset_count, record_count: 0, bytes: 0 }
@@ -113,7 +114,7 @@ impl Page {
     /// The offsets that are left for later pages.
     pub(super) fn rest(&self) -> Ranges {
         let rest = |(id, scan): (&i32, &Scan)| (*id, scan.rest(self.best.overflow.get(id)));
-        self.scans.iter().map(rest).collect()
+        self.scans.iter().map(rest).collect_map()
     }
 
     pub(super) fn progress(&self) -> Progress {

@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use anyhow::{Result, bail, ensure};
+use protocol::Collect;
 use security::Secret;
 
 use super::{ConsolePlan, boolean, port};
@@ -273,7 +274,9 @@ impl Settings {
     }
 
     fn take_properties(&mut self, keys: &[(&str, &str)]) -> Properties {
-        keys.iter().filter_map(|&(name, key)| Some((key.to_owned(), self.take(name)?))).collect()
+        keys.iter()
+            .filter_map(|&(name, key)| Some((key.to_owned(), self.take(name)?)))
+            .collect_map()
     }
 }
 

@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use client::{Error, ErrorKind};
-use protocol::ErrorCode;
 use protocol::sync::lock;
+use protocol::{Collect, ErrorCode};
 use terminal::measures::id_list;
 
 use super::Administration;
@@ -25,13 +25,13 @@ impl Administration {
         let answers = admin.with_timeout(SILENCE).describe_log_dirs(&asked, Some(&[])).await;
         let answers = answers.into_iter();
         let new = answers.filter(|(_, answer)| answer.as_ref().err().is_some_and(is_silence));
-        let new: BTreeSet<i32> = new.map(|(broker, _)| broker).collect();
+        let new: BTreeSet<i32> = new.map(|(broker, _)| broker).collect_set();
         if !new.is_empty() {
             warn(format_args!("{}", message(&new)));
         }
         let mut silent = lock(silent);
         silent.extend(new);
-        brokers.difference(&silent).copied().collect()
+        brokers.difference(&silent).copied().collect_set()
     }
 }
 

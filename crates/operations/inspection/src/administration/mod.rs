@@ -10,6 +10,7 @@ use std::sync::Mutex;
 use anyhow::Result;
 use client::Admin;
 use client::probe::Probe;
+use protocol::Collect;
 
 use crate::{SILENCE, Warn};
 
@@ -42,7 +43,7 @@ impl Administration {
     /// # Errors
     /// When the cluster rejects the request.
     pub async fn node_ids(&self) -> Result<BTreeSet<i32>> {
-        Ok(self.admin.describe_cluster().await?.nodes.iter().map(|node| node.id).collect())
+        Ok(self.admin.describe_cluster().await?.nodes.iter().map(|node| node.id).collect_set())
     }
 }
 

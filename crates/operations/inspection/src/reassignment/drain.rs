@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use client::TopicPartition;
 use client::admin::Reassignment;
+use protocol::Collect;
 
 use super::replicas;
 use super::spread::Spread;
@@ -31,7 +32,7 @@ pub async fn proposal(cluster: &Administration, brokers: &[i32]) -> Result<Propo
     let running = cluster.reassignments().await?;
     let current = replicas::of_all_topics(cluster).await?;
     let described = cluster.admin.describe_cluster().await?;
-    let racks = described.nodes.iter().map(|it| (it.id, it.rack.as_deref())).collect();
+    let racks = described.nodes.iter().map(|it| (it.id, it.rack.as_deref())).collect_map();
     propose(brokers, &racks, &current, &running)
 }
 

@@ -11,6 +11,7 @@ use std::io::Write;
 
 use anyhow::{Result, bail};
 use client::TopicPartition;
+use protocol::Collect;
 use terminal::measures::join;
 
 use super::replicas;
@@ -33,13 +34,13 @@ pub async fn proposal(
     let mut current = if topics.is_empty() {
         registered.clone()
     } else {
-        replicas::of_topics(cluster, &topics.iter().collect()).await?
+        replicas::of_topics(cluster, &topics.iter().collect_set()).await?
     };
     let described = admin.describe_cluster().await?;
-    let running = described.nodes.iter().map(|broker| broker.id).collect();
+    let running = described.nodes.iter().map(|broker| broker.id).collect_set();
     if current.values().flatten().any(|broker| !BTreeSet::contains(&running, broker)) {
         let with_fenced = admin.describe_cluster_with_fenced_brokers().await?;
-        let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect();
+        let brokers = with_fenced.nodes.iter().map(|broker| broker.id).collect_set();
         let lost = leave_out_removed(&mut current, &running, &brokers)?;
         if !lost.is_empty() {
             writeln!(out, "No broker is left that has a replica of {}", join(&lost))?;

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::TopicPartition;
 use client::exception::Exception;
+use protocol::Collect;
 
 use crate::administration::Administration;
 
@@ -42,7 +43,7 @@ pub(super) async fn of_all_topics(
 ) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let topics = cluster.admin.list_topics().await?;
     let topics: Vec<_> = topics.iter().map(|topic| topic.name.to_string()).collect();
-    current(cluster, &topics.iter().collect()).await
+    current(cluster, &topics.iter().collect_set()).await
 }
 
 /// The brokers of the partitions of topics that must exist.
@@ -55,7 +56,7 @@ pub async fn of_topics(
 ) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let replicas = current(cluster, topics).await?;
     // A topic has one partition at least.
-    let found: BTreeSet<&String> = replicas.keys().map(|it| &it.topic).collect();
+    let found: BTreeSet<&String> = replicas.keys().map(|it| &it.topic).collect_set();
     match topics.difference(&found).next() {
         None => Ok(replicas),
         Some(missing) => Err(unknown(format!("Topic {missing} not found."))),
@@ -71,11 +72,11 @@ pub async fn of_partitions<'a>(
     partitions: impl Iterator<Item = &'a TopicPartition> + Clone,
 ) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let topics = partitions.clone().map(|it| &it.topic);
-    let mut known = of_topics(cluster, &topics.collect()).await?;
+    let mut known = of_topics(cluster, &topics.collect_set()).await?;
     let missing = partitions.clone().filter(|each| !known.contains_key(each));
     let missing: Vec<String> = missing.map(ToString::to_string).collect();
     if missing.is_empty() {
-        let wanted: BTreeSet<&TopicPartition> = partitions.collect();
+        let wanted: BTreeSet<&TopicPartition> = partitions.collect_set();
         known.retain(|partition, _| wanted.contains(partition));
         return Ok(known);
     }

@@ -1,9 +1,10 @@
 //! The choice of brokers for new replicas: in a rack without a replica of the partition if there is
 //! one, and with the fewest replicas of the topic, then of all topics.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use client::TopicPartition;
+use protocol::Collect;
 
 /// The brokers that may take replicas, with their load by topic and overall.
 #[derive(Default)]
@@ -24,7 +25,7 @@ impl<'a> Spread<'a> {
         racks: impl IntoIterator<Item = (i32, Option<&'a str>)>,
         current: &BTreeMap<TopicPartition, Vec<i32>>,
     ) -> Self {
-        let mut spread = Self { racks: racks.into_iter().collect(), ..Self::default() };
+        let mut spread = Self { racks: racks.into_iter().collect_map(), ..Self::default() };
         for (partition, replicas) in current {
             spread.change(&partition.topic, replicas, |count| *count += 1);
         }
@@ -83,8 +84,7 @@ impl<'a> Spread<'a> {
 
     /// The broker for one more replica beside these: in a rack without one, and with the fewest.
     fn next(&self, topic: &str, beside: &[i32]) -> Option<i32> {
-        let taken: BTreeSet<_> =
-            beside.iter().filter_map(|broker| self.racks.get(broker)).collect();
+        let taken = beside.iter().filter_map(|broker| self.racks.get(broker)).collect_set();
         let free = self.racks.iter().filter(|(broker, _)| !beside.contains(broker));
         let next = free.min_by_key(|(broker, rack)| {
             let is_rack_taken = rack.is_some() && taken.contains(rack);

@@ -9,6 +9,7 @@ use std::io::Write;
 use anyhow::Result;
 use client::TopicPartition;
 use client::admin::{ConfigEntry, ConfigOp, ConfigResource, Reassignment};
+use protocol::Collect;
 use terminal::measures::{join, plural};
 
 use crate::administration::Administration;
@@ -44,7 +45,7 @@ pub async fn limit_brokers(
     cluster.configure(throttled_topics(&moves)).await?;
     let brokers = moves.values();
     let brokers = brokers.flat_map(|each| each.sources.iter().chain(&each.destinations));
-    let brokers = cluster.answering(brokers.copied().collect()).await;
+    let brokers = cluster.answering(brokers.copied().collect_set()).await;
     let rate = bytes_per_second.to_string();
     let changes = brokers.into_iter().map(|broker| {
         let rates = [LEADER_RATE, FOLLOWER_RATE].map(|name| ConfigOp::set(name, &rate));
@@ -83,7 +84,7 @@ pub async fn limit_directories(
 /// When the cluster refuses.
 pub async fn clear_all(cluster: &Administration, out: &mut (impl Write + ?Sized)) -> Result<()> {
     let throttled = topics(cluster).await?;
-    clear(cluster, cluster.node_ids().await?, throttled.iter().collect(), out).await
+    clear(cluster, cluster.node_ids().await?, throttled.iter().collect_set(), out).await
 }
 
 /// The topics that list throttled replicas.
@@ -142,21 +143,21 @@ fn moves(
     targets: &BTreeMap<TopicPartition, Vec<i32>>,
 ) -> BTreeMap<TopicPartition, Move> {
     let under_way = under_way.iter().map(|(partition, reassignment)| {
-        let destinations: BTreeSet<i32> = reassignment.adding.iter().copied().collect();
+        let destinations: BTreeSet<i32> = reassignment.adding.iter().copied().collect_set();
         let replicas = reassignment.replicas.iter().copied();
         let sources = replicas.filter(|broker| !destinations.contains(broker));
-        let sources = sources.collect();
+        let sources = sources.collect_set();
         let of_partition = Move { sources, destinations };
         (partition.clone(), of_partition)
     });
-    let mut moves: BTreeMap<TopicPartition, Move> = under_way.collect();
+    let mut moves: BTreeMap<TopicPartition, Move> = under_way.collect_map();
     for (partition, replicas) in targets {
         let sources = match moves.get(partition) {
             Some(under_way) => under_way.sources.clone(),
-            None => current.get(partition).into_iter().flatten().copied().collect(),
+            None => current.get(partition).into_iter().flatten().copied().collect_set(),
         };
         let new = replicas.iter().copied();
-        let destinations = new.filter(|broker| !sources.contains(broker)).collect();
+        let destinations = new.filter(|broker| !sources.contains(broker)).collect_set();
         let of_partition = Move { sources, destinations };
         moves.insert(partition.clone(), of_partition);
     }

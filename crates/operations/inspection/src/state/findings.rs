@@ -11,6 +11,7 @@ mod tests;
 use std::collections::BTreeSet;
 
 use client::TopicPartition;
+use protocol::Collect;
 use protocol::topic_names::{self, TRANSACTION_STATE};
 use terminal::measures::{bytes, count_of, duration, id_list};
 
@@ -319,8 +320,7 @@ impl Findings<'_> {
     fn check_unlisted_brokers(&mut self) {
         let topology = &self.snapshot.topology;
         let replicas = topology.partitions.values().flat_map(|state| &state.replicas);
-        let unlisted: BTreeSet<_> =
-            replicas.filter(|id| !topology.brokers.contains_key(id)).collect();
+        let unlisted = replicas.filter(|id| !topology.brokers.contains_key(id)).collect_set();
         for &id in unlisted {
             let message = format!("Broker {id} has replicas, but is down or unregistered.");
             let next_step = "Start it. If it is gone for good, replace its replicas.";

@@ -6,6 +6,7 @@ use anyhow::Result;
 use client::TopicPartition;
 use client::probe::Probe;
 use net::transport::Address;
+use protocol::Collect;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::{
     DescribeClusterRequest, DescribeConfigsRequest, MetadataRequest, MetadataResponse,
@@ -79,8 +80,8 @@ impl Topology {
         });
         Self {
             cluster_id: metadata.cluster_id.as_deref().unwrap_or_default().to_owned(),
-            brokers: brokers.collect(),
-            partitions: partitions.collect(),
+            brokers: brokers.collect_map(),
+            partitions: partitions.collect_map(),
         }
     }
 
@@ -101,7 +102,7 @@ impl Topology {
         address: &Address,
     ) -> Result<BTreeMap<String, usize>> {
         let degraded = self.partitions.iter().filter(|(_, state)| state.is_degraded());
-        let topics: BTreeSet<&str> = degraded.map(|(it, _)| it.topic.as_str()).collect();
+        let topics: BTreeSet<&str> = degraded.map(|(it, _)| it.topic.as_str()).collect_set();
         if topics.is_empty() {
             return Ok(BTreeMap::new());
         }
@@ -117,7 +118,7 @@ impl Topology {
             let config = result.configs.iter().find(|config| config.name == MIN_ISR)?;
             Some((result.resource_name.to_string(), config.value.as_deref()?.parse().ok()?))
         });
-        Ok(values.collect())
+        Ok(values.collect_map())
     }
 }
 

@@ -10,12 +10,12 @@ use anyhow::{Context, Result, ensure};
 use client::probe::Probe;
 use client::{Error, TopicPartition};
 use net::transport::Address;
-use protocol::ErrorCode;
 use protocol::generated::describe_producers_request::TopicRequest;
 use protocol::generated::{
     DescribeAclsRequest, DescribeProducersRequest, DescribeTransactionsRequest,
     ListTransactionsRequest,
 };
+use protocol::{Collect, ErrorCode};
 use security::acl::{ANY_CODE, ResourceType};
 
 use super::{Collected, Topology, collected, indexes_by_topic, join_all};
@@ -111,8 +111,7 @@ impl Transactions {
             // The transaction may have ended between the responses of leader and coordinator.
             let requests = topology.unfenced().map(|it| idle_at(probe, topology, it, i64::MAX));
             let responses = join_all(Vec::from_iter(requests)).await;
-            let still_open: BTreeSet<_> =
-                responses.into_iter().flat_map(|(open, _)| open).collect();
+            let still_open = responses.into_iter().flat_map(|(open, _)| open).collect_set();
             idle.retain(|open| still_open.contains(open));
         }
         Self { idle, coordinated }
@@ -124,7 +123,7 @@ async fn coordinated(
     topology: &Topology,
     idle: &[OpenTransaction],
 ) -> Result<BTreeSet<(i64, TopicPartition)>> {
-    let producer_ids: &BTreeSet<i64> = &idle.iter().map(|open| open.producer_id).collect();
+    let producer_ids: &BTreeSet<i64> = &idle.iter().map(|open| open.producer_id).collect_set();
     let brokers = topology.unfenced().filter(|_| !idle.is_empty());
     let requests = brokers.map(|(id, address)| async move {
         let coordinated = coordinated_at(probe, address, producer_ids).await;

@@ -8,6 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::TopicPartition;
 use client::admin::Reassignment;
 use client::probe::Probe;
+use protocol::Collect;
 
 use super::{LogDir, Topology, join_all, log_dirs};
 
@@ -47,12 +48,12 @@ pub async fn measure_transfers(
                 Some((id, log_dirs::describe(probe, address, partitions).await.ok()?.ok()?))
             })
         });
-    let directories = join_all(requests).await.into_iter().flatten().collect();
+    let directories = join_all(requests).await.into_iter().flatten().collect_map();
     let transfers = destinations.into_iter().map(|destination| {
         let transfer = transfer(topology, &directories, &destination);
         (destination, transfer)
     });
-    transfers.collect()
+    transfers.collect_map()
 }
 
 fn source(topology: &Topology, destination: &Destination) -> Option<i32> {

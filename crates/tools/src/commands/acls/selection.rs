@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::exception::Exception;
+use protocol::Collect;
 use security::Principal;
 use security::acl::{
     AclBinding, AclFilter, CLUSTER_NAME, Operation, PatternFilter, PatternType, Permission,
@@ -213,7 +214,7 @@ impl Selection<'_> {
         ];
         let roles =
             ROLES.iter().filter(|(role, on, _)| *on == resource_type && self.values().has(role));
-        roles.flat_map(|(.., operations)| operations.iter().copied()).collect()
+        roles.flat_map(|(.., operations)| operations.iter().copied()).collect_set()
     }
 
     fn named_operations(&self, resource_type: ResourceType) -> Result<BTreeSet<Operation>> {
@@ -250,9 +251,9 @@ impl Selection<'_> {
             })
         };
         let entries = self.operations()?.into_iter().map(|(pattern, operations)| {
-            (pattern, operations.into_iter().flat_map(&with_operation).collect())
+            (pattern, operations.into_iter().flat_map(&with_operation).collect_set())
         });
-        Ok(entries.collect())
+        Ok(entries.collect_map())
     }
 
     /// The entries of `--add`.

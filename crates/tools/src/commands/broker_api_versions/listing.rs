@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use protocol::ApiKey;
+use protocol::{ApiKey, Collect};
 
 use terminal::json_line::{Object, array};
 
@@ -27,7 +27,7 @@ enum Use {
 /// The APIs in the order of their ids.
 pub(super) fn apis(served: &BTreeMap<i16, RangeInclusive<i16>>) -> Vec<Api> {
     let known = ApiKey::ALL.iter().filter(|key| key.is_served_by_broker());
-    let mut apis: BTreeMap<i16, _> = known.map(|key| (key.id(), None)).collect();
+    let mut apis: BTreeMap<i16, _> = known.map(|key| (key.id(), None)).collect_map();
     let served = served.iter();
     apis.extend(served.map(|(id, versions)| (*id, Some(versions.clone()))));
     let apis = apis.into_iter();

@@ -3,12 +3,13 @@
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use anyhow::Result;
 use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 use client::exception::Exception;
 use inspection::administration::Administration;
+use protocol::Collect;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
@@ -88,7 +89,7 @@ pub(super) fn check_of_clients(entities: &Entities, changes: &Changes) -> Result
         true => ("quota and SCRAM credential", EntityType::User),
         false => ("quota", EntityType::Client),
     };
-    let set: BTreeSet<_> = changes.set.keys().map(String::as_str).collect();
+    let set = changes.set.keys().map(String::as_str).collect_set();
     let deleted: Vec<_> = changes.delete.iter().map(String::as_str).collect();
     let unknown: Vec<_> = set.into_iter().filter(|name| !is_known(name)).collect();
     if !unknown.is_empty() {

@@ -8,6 +8,7 @@ use client::admin::{ConfigOp, ConfigResource, ConfigResourceType, ConfigSource};
 use client::exception::Exception;
 use inspection::administration::Administration;
 use metadata::controller::check_topic_name;
+use protocol::Collect;
 use terminal::measures::join;
 use terminal::output::Output;
 
@@ -86,7 +87,7 @@ pub(super) async fn alter_loggers(
     changes: Changes,
 ) -> Result<()> {
     let there = cluster.settings(resource(EntityType::BrokerLogger, broker)?, false).await?;
-    let there: BTreeSet<_> = there.into_iter().map(|entry| entry.name).collect();
+    let there = there.into_iter().map(|entry| entry.name).collect_set();
     let deleted = changes.delete.iter();
     let missing = deleted.chain(changes.set.keys());
     let missing: Vec<_> = missing.filter(|name| !there.contains(*name)).collect();
@@ -142,13 +143,13 @@ async fn topics(cluster: &Administration) -> Result<Vec<String>> {
 
 async fn groups(cluster: &Administration) -> Result<BTreeSet<String>> {
     let groups = cluster.admin.list_groups(&[], &[]).await?;
-    Ok(groups.into_iter().map(|group| group.group_id).collect())
+    Ok(groups.into_iter().map(|group| group.group_id).collect_set())
 }
 
 /// Groups with a configuration; none if brokers do not support the request or refuse it (KIP-1142).
 async fn configured_groups(cluster: &Administration) -> Result<Option<BTreeSet<String>>> {
     match cluster.configured_names(ConfigResourceType::Group).await {
-        Ok(names) => Ok(Some(names.into_iter().collect())),
+        Ok(names) => Ok(Some(names.into_iter().collect_set())),
         Err(error) => match cluster::find_exception(&error).map_or("", |exception| exception.class)
         {
             "UnsupportedVersionException" | "ClusterAuthorizationException" => Ok(None),

@@ -6,6 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::Result;
 use client::TopicPartition;
 use client::admin::{ConsumerGroupDescription, OffsetSpec};
+use protocol::Collect;
 use terminal::Style;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
@@ -34,8 +35,9 @@ pub(super) async fn rows(
         group.members.iter().map(|it| (it, it.assignment.clone().unwrap_or_default())).collect();
     members.retain(|(_, assigned)| !assigned.is_empty());
     members.sort_by_key(|(_, assigned)| std::cmp::Reverse(assigned.len()));
-    let read: BTreeSet<TopicPartition> = members.iter().flat_map(|(_, it)| it.clone()).collect();
-    let all: BTreeSet<TopicPartition> = committed.keys().chain(&read).cloned().collect();
+    let read: BTreeSet<TopicPartition> =
+        members.iter().flat_map(|(_, it)| it.clone()).collect_set();
+    let all: BTreeSet<TopicPartition> = committed.keys().chain(&read).cloned().collect_set();
     let ends = end_offsets(groups, &all).await?;
     let row = |partition: TopicPartition, reader: Option<[String; 3]>| {
         let offset = committed.get(&partition);
@@ -105,14 +107,14 @@ async fn end_offsets(
     groups: &ClusterGroups,
     partitions: &BTreeSet<TopicPartition>,
 ) -> Result<BTreeMap<TopicPartition, Option<i64>>> {
-    let names = partitions.iter().map(|it| it.topic.clone()).collect();
+    let names = partitions.iter().map(|it| it.topic.clone()).collect_set();
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
     let without_leader: BTreeSet<TopicPartition> = topics
         .iter()
         .flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)))
         .filter(|(_, partition)| partition.leader.is_none())
         .map(|(name, partition)| TopicPartition::new(name, partition.index))
-        .collect();
+        .collect_set();
     let with_leader = partitions.difference(&without_leader);
     groups.offsets(with_leader, OffsetSpec::Latest).await
 }

@@ -9,8 +9,8 @@ use client::exception::Exception;
 use inspection::failure::{execution_failure, plain_failure};
 use inspection::groups::ClusterGroups;
 use inspection::offset_reset::{Adjustment, ResetTarget, check_partitions};
-use protocol::ErrorCode;
 use protocol::time::parse_duration;
+use protocol::{Collect, ErrorCode};
 use terminal::arguments::Values;
 use terminal::output::Output;
 
@@ -94,7 +94,7 @@ async fn partitions(
     group: &str,
 ) -> Result<BTreeSet<TopicPartition>> {
     if values.has("all-topics") {
-        return Ok(groups.committed_offsets(group).await?.into_keys().collect());
+        return Ok(groups.committed_offsets(group).await?.into_keys().collect_set());
     }
     if !values.has("topic") && !values.has("from-file") {
         let message = "One of the reset scopes should be defined: --all-topics, --topic.";

@@ -17,6 +17,7 @@ use std::time::Duration;
 use anyhow::Result;
 use client::exception::Exception;
 use client::{Cluster, Consumer, ConsumerRecord, Properties};
+use protocol::Collect;
 use terminal::Unit;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -130,7 +131,7 @@ async fn topics(cluster: &Cluster, topics: &Topics) -> Result<BTreeSet<String>> 
             Ok(names
                 .filter(|name| topic_pattern::matches(pattern, name))
                 .map(str::to_owned)
-                .collect())
+                .collect_set())
         }
     }
 }

@@ -9,6 +9,7 @@ use std::process::ExitCode;
 use anyhow::Result;
 use client::TopicPartition;
 use client::exception::Exception;
+use protocol::Collect;
 use serde_json::Value;
 use terminal::Style;
 use terminal::arguments::OptionSpec;
@@ -63,7 +64,7 @@ fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         let first = FirstCall::new("deleteRecords");
         let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
         let outcomes = admin.delete_records(&offsets).await.into_iter();
-        let outcomes = outcomes.map(|(key, it)| (key, it.map_err(Exception::from))).collect();
+        let outcomes = outcomes.map(|(key, it)| (key, it.map_err(Exception::from))).collect_map();
         out.heading("Records delete operation completed:")?;
         Ok(out.table(&table(&outcomes))?)
     })

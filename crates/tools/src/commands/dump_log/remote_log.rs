@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result, bail, ensure};
-use protocol::Uuid;
 use protocol::generated::remote_log::{
     RemoteLogRecord, RemoteLogSegmentMetadataRecord, RemoteLogSegmentMetadataSnapshotRecord,
     RemoteLogSegmentMetadataUpdateRecord, RemotePartitionDeleteMetadataRecord,
 };
+use protocol::{Collect, Uuid};
 
 use super::decoder::RecordBytes;
 
@@ -118,7 +118,7 @@ fn segment_id(partition: &str, id: Uuid) -> String {
 }
 
 fn leader_epochs(entries: impl Iterator<Item = (i32, i64)>) -> Result<String> {
-    let sorted: BTreeMap<i32, i64> = entries.collect();
+    let sorted: BTreeMap<i32, i64> = entries.collect_map();
     ensure!(!sorted.is_empty(), "read remote log metadata: the segment has no leader epoch");
     let entries: Vec<_> =
         sorted.iter().map(|(epoch, offset)| format!("{epoch}={offset}")).collect();

@@ -8,6 +8,7 @@ use client::Properties;
 use client::admin::UpgradeType;
 use client::exception::Exception;
 use metadata::features::{FEATURES, METADATA_VERSION};
+use protocol::Collect;
 use terminal::arguments::Values;
 use terminal::json_line::Object;
 
@@ -107,12 +108,12 @@ impl Update {
             Err(error) => {
                 let exception = cluster::find_exception(&error).ok_or(error)?;
                 let names = self.levels.keys().cloned();
-                return Ok(names.map(|name| (name, Err(exception.clone()))).collect());
+                return Ok(names.map(|name| (name, Err(exception.clone()))).collect_map());
             }
         };
         let outcomes =
             admin.update_features(&self.levels, self.upgrade_type, self.is_dry_run).await;
-        Ok(outcomes.into_iter().map(|(name, it)| (name, it.map_err(Exception::from))).collect())
+        Ok(outcomes.into_iter().map(|(name, it)| (name, it.map_err(Exception::from))).collect_map())
     }
 
     fn is_disabling(&self) -> bool {

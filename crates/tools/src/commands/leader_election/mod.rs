@@ -13,6 +13,7 @@ use anyhow::{Error, Result, anyhow, bail};
 use client::admin::ElectionType;
 use client::exception::Exception;
 use client::{Admin, TopicPartition};
+use protocol::Collect;
 use terminal::arguments::jopt::Parsed;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -120,7 +121,7 @@ async fn outcomes(
 ) -> Result<BTreeMap<TopicPartition, Outcome>> {
     let named = partitions.map(Vec::from_iter);
     let elected = admin.elect_leaders(kind, named.as_deref()).await?.into_iter();
-    Ok(elected.map(|(partition, it)| (partition, it.map_err(Exception::from))).collect())
+    Ok(elected.map(|(partition, it)| (partition, it.map_err(Exception::from))).collect_map())
 }
 
 #[cfg(test)]

@@ -10,6 +10,7 @@ use std::process::ExitCode;
 use anyhow::{Result, anyhow, bail};
 use client::Admin;
 use client::exception::Exception;
+use protocol::Collect;
 use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::call::Call;
@@ -63,7 +64,7 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let mut properties = parsed.command_config()?;
     properties.set_default("client.id", CLIENT_ID);
     let topics = elements(parsed.single("topic-list")?).map(str::to_owned);
-    let topics: BTreeSet<String> = topics.collect();
+    let topics: BTreeSet<String> = topics.collect_set();
     let asked = broker_ids(parsed.single("broker-list")?)?;
     cluster::run(async {
         let (servers, first) = (Bootstrap::Brokers(servers), FirstCall::new("listNodes"));
@@ -106,7 +107,7 @@ fn choose_brokers(asked: BTreeSet<i32>, existing: BTreeSet<i32>) -> Result<BTree
     if asked.is_empty() {
         return Ok(existing);
     }
-    let missing: BTreeSet<i32> = asked.difference(&existing).copied().collect();
+    let missing: BTreeSet<i32> = asked.difference(&existing).copied().collect_set();
     if missing.is_empty() {
         return Ok(asked);
     }
@@ -123,7 +124,7 @@ async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {
     for (id, directories) in answers {
         let directories =
             directories?.into_iter().map(|(path, it)| (path, it.map_err(Exception::from)));
-        brokers.insert(id, directories.collect());
+        brokers.insert(id, directories.collect_map());
     }
     Ok(brokers)
 }

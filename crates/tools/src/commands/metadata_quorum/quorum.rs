@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use anyhow::{Context, Result};
 use client::Properties;
 use client::admin::QuorumReplica as Replica;
+use protocol::Collect;
 
 use crate::cluster::{self, Bootstrap, FirstCall};
 
@@ -55,7 +56,7 @@ impl Quorum {
             high_watermark: info.high_watermark,
             voters: info.voters,
             observers: info.observers,
-            endpoints: endpoints.collect(),
+            endpoints: endpoints.collect_map(),
         })
     }
 

@@ -17,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 use java::DateFormat;
+use protocol::Collect;
 use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::call::Call;
@@ -192,6 +193,6 @@ impl Query {
                 is_wanted.then(|| (format!("{object}:{name}"), value))
             })
         });
-        values.collect()
+        values.collect_map()
     }
 }

@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use exposition::Bucket;
+use protocol::Collect;
 
 use super::object_name::ObjectName;
 use super::samples::{self, Sample};
@@ -386,7 +387,7 @@ pub(super) fn parse(text: &str) -> Objects {
         let summary = family.strip_suffix(" summary").filter(|name| names.contains_key(*name));
         family.strip_suffix(" histogram").or(summary)
     });
-    let families: BTreeSet<&str> = families.collect();
+    let families: BTreeSet<&str> = families.collect_set();
     let mut histograms: BTreeMap<ObjectName, Histogram> = BTreeMap::new();
     for mut sample in samples::parse(text) {
         let of_histogram = ["_bucket", "_sum", "_count"].into_iter().find_map(|part| {
@@ -455,7 +456,7 @@ fn names() -> BTreeMap<String, (ObjectName, String)> {
             }
         })
     });
-    all.collect()
+    all.collect_map()
 }
 
 fn object_of(
@@ -484,7 +485,7 @@ impl Histogram {
             });
         let count = ("Count".to_owned(), count.to_string());
         let mean = ("Mean".to_owned(), numbers::double(mean));
-        quantiles.chain([count, mean]).collect()
+        quantiles.chain([count, mean]).collect_map()
     }
 }
 

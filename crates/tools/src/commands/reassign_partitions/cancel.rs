@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use client::TopicPartition;
 use inspection::administration::Administration;
+use protocol::Collect;
 use terminal::measures::{join, plural};
 
 use super::Terse;
@@ -31,7 +32,7 @@ pub(super) async fn run(
     };
     let partitions = plan.partitions.iter().map(|(partition, _)| partition);
     let moving = partitions.filter(|partition| is_moving(partition));
-    let moving: BTreeMap<&TopicPartition, _> = moving.map(|each| (each, None)).collect();
+    let moving: BTreeMap<&TopicPartition, _> = moving.map(|each| (each, None)).collect_map();
     if moving.is_empty() {
         writeln!(out, "None of the specified partition reassignments are active.")?;
     } else {
@@ -58,11 +59,11 @@ async fn cancel_moves(
     timeout: Duration,
     out: &mut dyn Write,
 ) -> Result<()> {
-    let replicas = plan.directories.keys().cloned().collect();
+    let replicas = plan.directories.keys().cloned().collect_set();
     let by_replica = directories_of(cluster, &replicas).await?.into_iter();
     let moving = by_replica.filter(|(_, directories)| directories.is_moving());
     let back = moving.filter_map(|(replica, directories)| Some((replica, directories.current?)));
-    let back: BTreeMap<Replica, String> = back.collect();
+    let back: BTreeMap<Replica, String> = back.collect_map();
     if back.is_empty() {
         // Kafka's tool does not end the line. For JSON, the flush ends the object.
         write!(out, "None of the specified partition moves are active.")?;

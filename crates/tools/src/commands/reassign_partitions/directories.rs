@@ -8,6 +8,7 @@ use anyhow::{Result, anyhow, bail};
 use client::exception::Exception;
 use client::{Admin, TopicPartition};
 use inspection::administration::Administration;
+use protocol::Collect;
 use terminal::measures::{join, plural};
 use tokio::time::Instant;
 
@@ -32,9 +33,9 @@ pub(super) async fn current(
         let brokers = brokers.iter().filter(|broker| at_work.contains(broker));
         brokers.map(|broker| Replica { broker: *broker, partition: partition.clone() })
     });
-    let by_replica = directories_of(cluster, &replicas.collect()).await?.into_iter();
+    let by_replica = directories_of(cluster, &replicas.collect_set()).await?.into_iter();
     let current = by_replica.filter_map(|(replica, found)| Some((replica, found.current?)));
-    Ok(current.collect())
+    Ok(current.collect_map())
 }
 
 /// Asks the brokers of these replicas. Replicas of those that do not answer are in no directory.
@@ -45,14 +46,16 @@ pub(super) async fn directories_of(
     cluster: &Administration,
     replicas: &BTreeSet<Replica>,
 ) -> Result<BTreeMap<Replica, ReplicaDirectories>> {
-    let mut by_replica: BTreeMap<Replica, ReplicaDirectories> =
-        replicas.iter().map(|replica| (replica.clone(), ReplicaDirectories::default())).collect();
+    let mut by_replica: BTreeMap<Replica, ReplicaDirectories> = replicas
+        .iter()
+        .map(|replica| (replica.clone(), ReplicaDirectories::default()))
+        .collect_map();
     if by_replica.is_empty() {
         return Ok(by_replica);
     }
     let brokers = replicas.iter().map(|replica| replica.broker);
-    let brokers = Vec::from_iter(cluster.answering(brokers.collect()).await);
-    let partitions: BTreeSet<_> = replicas.iter().map(|it| it.partition.clone()).collect();
+    let brokers = Vec::from_iter(cluster.answering(brokers.collect_set()).await);
+    let partitions = replicas.iter().map(|it| it.partition.clone()).collect_set();
     let partitions = Vec::from_iter(partitions);
     for (broker, directories) in cluster.admin.describe_log_dirs(&brokers, Some(&partitions)).await
     {
@@ -118,7 +121,7 @@ pub(super) async fn begin_moves(
 async fn begun(admin: &Admin, pending: &BTreeMap<Replica, String>) -> Result<BTreeSet<Replica>> {
     let moves = pending.iter().map(|(it, path)| ((it.broker, it.partition.clone()), path.clone()));
     let mut begun = BTreeSet::new();
-    for ((broker, partition), result) in admin.alter_replica_log_dirs(&moves.collect()).await {
+    for ((broker, partition), result) in admin.alter_replica_log_dirs(&moves.collect_map()).await {
         let replica = Replica { broker, partition };
         match result.map_err(Exception::from) {
             Ok(()) => drop(begun.insert(replica)),

@@ -9,6 +9,7 @@ use client::exception::Exception;
 use inspection::administration::Administration;
 use inspection::listed_offsets::some_names;
 use inspection::reassignment::{replicas, throttles};
+use protocol::Collect;
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line::Object;
 use terminal::measures::{count_of, join, plural};
@@ -41,7 +42,7 @@ impl Execution {
     /// When an argument is no number, or the text is no plan that can be carried out.
     pub(super) fn of(parsed: &Parsed, text: &str) -> Result<Self> {
         let Plan { partitions, directories } = Plan::parse_executable(text)?;
-        let targets = partitions.into_iter().collect();
+        let targets = partitions.into_iter().collect_map();
         Ok(Self { targets, directories, is_from_file: true, ..Self::without_plan(parsed)? })
     }
 
@@ -81,7 +82,7 @@ impl Execution {
             return Err(anyhow!(Terse(IN_THE_WAY.to_owned())));
         }
         let known = cluster.node_ids().await?;
-        let brokers: BTreeSet<i32> = self.targets.values().flatten().copied().collect();
+        let brokers: BTreeSet<i32> = self.targets.values().flatten().copied().collect_set();
         if let Some(unknown) = brokers.difference(&known).next().filter(|_| self.is_from_file) {
             bail!("Unknown broker id {unknown}");
         }
@@ -107,7 +108,7 @@ impl Execution {
         }
         if let Some(rate) = self.directories_rate {
             let brokers = self.directories.keys().map(|replica| replica.broker);
-            throttles::limit_directories(cluster, brokers.collect(), rate, out).await?;
+            throttles::limit_directories(cluster, brokers.collect_set(), rate, out).await?;
         }
         self.begin(cluster, out).await?;
         if self.waits {

@@ -8,6 +8,7 @@ use client::admin::NodeDescription;
 use inspection::administration::Administration;
 use inspection::reassignment::replicas;
 use metadata::controller::{UsableBroker, place};
+use protocol::Collect;
 use terminal::arguments::jopt::Parsed;
 use terminal::json_line;
 use terminal::output::Output;
@@ -46,8 +47,8 @@ impl Wanted {
             bail!("List of topics to reassign contains duplicate entries: [{twice}]");
         }
         Ok(Self {
-            topics: topics.into_iter().collect(),
-            brokers: brokers.into_iter().collect(),
+            topics: topics.into_iter().collect_set(),
+            brokers: brokers.into_iter().collect_set(),
             is_rack_aware: !parsed.values.has("disable-rack-aware"),
         })
     }
@@ -55,7 +56,7 @@ impl Wanted {
     /// # Errors
     /// When a topic does not exist, or there are too few brokers for its replicas.
     pub(super) async fn run(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
-        let current = replicas::of_topics(cluster, &self.topics.iter().collect()).await?;
+        let current = replicas::of_topics(cluster, &self.topics.iter().collect_set()).await?;
         let directories = directories::current(cluster, &current).await?;
         let proposed = self.propose(&current, &cluster.admin.describe_cluster().await?.nodes)?;
         let current = assignment::json(&current, &directories);

@@ -8,6 +8,7 @@ use anyhow::Result;
 use client::TopicPartition;
 use inspection::administration::Administration;
 use inspection::reassignment::throttles;
+use protocol::Collect;
 use terminal::measures::join;
 
 use crate::json_file::{self, Field};
@@ -49,7 +50,7 @@ impl Plan {
         let mut brokers = cluster.node_ids().await?;
         brokers.extend(self.partitions.iter().flat_map(|(_, replicas)| replicas));
         let topics = self.partitions.iter().map(|(it, _)| &it.topic);
-        throttles::clear(cluster, brokers, topics.collect(), out).await
+        throttles::clear(cluster, brokers, topics.collect_set(), out).await
     }
 
     /// # Errors

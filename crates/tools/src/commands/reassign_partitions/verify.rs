@@ -7,6 +7,7 @@ use client::TopicPartition;
 use client::admin::Reassignment;
 use inspection::administration::Administration;
 use inspection::reassignment::replicas;
+use protocol::Collect;
 use serde_json::json;
 use terminal::json_line::Object;
 use terminal::measures::join;
@@ -31,10 +32,10 @@ pub(super) async fn run(
 ) -> Result<()> {
     let under_way = cluster.reassignments().await?;
     let topics = plan.partitions.iter().map(|(it, _)| &it.topic);
-    let current = replicas::current(cluster, &topics.collect()).await?;
+    let current = replicas::current(cluster, &topics.collect_set()).await?;
     let statuses = statuses(plan, &under_way, &current);
     out.rows(statuses.iter().map(Status::object), || text(&statuses))?;
-    let moved = plan.directories.keys().cloned().collect();
+    let moved = plan.directories.keys().cloned().collect_set();
     let by_replica = directories_of(cluster, &moved).await?;
     let moves = by_replica.iter().zip(plan.directories.values());
     let objects = moves.clone();
@@ -74,7 +75,7 @@ fn statuses<'a>(
 ) -> Vec<Status<'a>> {
     let targets = plan.partitions.iter();
     let targets: BTreeMap<&TopicPartition, &Vec<i32>> =
-        targets.map(|(partition, replicas)| (partition, replicas)).collect();
+        targets.map(|(partition, replicas)| (partition, replicas)).collect_map();
     let statuses = targets.into_iter().map(|(partition, target)| Status {
         partition,
         is_under_way: under_way.contains_key(partition),

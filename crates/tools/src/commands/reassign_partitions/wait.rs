@@ -2,7 +2,7 @@
 //!
 //! Invariant: interrupting the wait changes nothing in the cluster.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use client::admin::Reassignment;
 use inspection::Destination;
 use inspection::administration::Administration;
 use inspection::reassignment::replicas;
-use protocol::Backoff;
+use protocol::{Backoff, Collect};
 use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::Output;
@@ -76,7 +76,7 @@ pub(super) async fn off_target(
     cluster: &Administration,
     plan: &Plan,
 ) -> Result<Vec<TopicPartition>> {
-    let topics = plan.partitions.iter().map(|(it, _)| &it.topic).collect();
+    let topics = plan.partitions.iter().map(|(it, _)| &it.topic).collect_set();
     let deadline = Instant::now() + METADATA_TIMEOUT;
     loop {
         let current = replicas::current(cluster, &topics).await?;
@@ -105,9 +105,9 @@ impl Remaining {
     ) -> Result<Self> {
         let mut destinations = Vec::new();
         if let Some(plan) = plan {
-            let planned: BTreeSet<_> = plan.partitions.iter().map(|(it, _)| it).collect();
+            let planned = plan.partitions.iter().map(|(it, _)| it).collect_set();
             running.retain(|partition, _| planned.contains(partition));
-            let replicas = plan.directories.keys().cloned().collect();
+            let replicas = plan.directories.keys().cloned().collect_set();
             let directories = directories_of(cluster, &replicas).await?.into_iter();
             let moving = directories.filter(|(_, directories)| directories.is_moving());
             destinations.extend(moving.map(|(replica, _)| Destination {
@@ -117,7 +117,7 @@ impl Remaining {
             }));
         }
         let partitions = destinations.iter().map(|it| &it.partition).chain(running.keys());
-        let partition_count = partitions.collect::<BTreeSet<_>>().len();
+        let partition_count = partitions.collect_set().len();
         destinations.extend(Destination::all_of(&running));
         Ok(Self { partition_count, destinations })
     }

@@ -11,6 +11,7 @@ use client::{Admin, ErrorCode, TopicPartition};
 use inspection::failure::{execution_failure, plain_failure};
 use inspection::groups::ClusterGroups;
 use inspection::offset_reset::{all, check_partitions};
+use protocol::Collect;
 use terminal::Style;
 use terminal::arguments::Values;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
@@ -89,7 +90,7 @@ async fn plan(
     let groups = ClusterGroups::new(admin.clone(), cluster::warn);
     let current = async || admin.list_share_group_offsets(group).await.map_err(execution_failure);
     let mut partitions = if values.has("all-topics") {
-        current().await?.into_keys().collect()
+        current().await?.into_keys().collect_set()
     } else {
         named_partitions(&groups, values, "topic").await?
     };
@@ -98,7 +99,7 @@ async fn plan(
         return new_offsets(&groups, values, group, &partitions, out).await;
     }
     let started = current().await?.into_iter().filter_map(|(id, it)| Some((id, it.start_offset?)));
-    let mut offsets: BTreeMap<_, _> = started.filter(|(id, _)| partitions.remove(id)).collect();
+    let mut offsets = started.filter(|(id, _)| partitions.remove(id)).collect_map();
     offsets.extend(all(&groups, &partitions, OffsetSpec::Latest, "ending offset").await?);
     Ok(offsets)
 }

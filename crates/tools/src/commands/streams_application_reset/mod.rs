@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use protocol::Collect;
 use terminal::call::Call;
 use terminal::output::Output;
 
@@ -57,7 +58,7 @@ async fn reset(options: &Options<'_>, out: &mut dyn Output) -> Result<ExitCode> 
     members::ensure_inactive(&admin, options, out).await?;
     let topics = admin.list_topics().await?;
     let topics: BTreeSet<&str> =
-        topics.iter().filter(|topic| !topic.is_internal).map(|topic| &*topic.name).collect();
+        topics.iter().filter(|topic| !topic.is_internal).map(|topic| &*topic.name).collect_set();
     if options.is_dry_run {
         out.heading(
             "----Dry run displays the actions which will be performed when running Streams Reset \

@@ -8,6 +8,7 @@ use client::admin::OffsetSpec;
 use client::{Admin, TopicPartition};
 use inspection::groups::ClusterGroups;
 use inspection::offset_reset::all as all_offsets;
+use protocol::Collect;
 use terminal::json_line::Object;
 use terminal::output::Output;
 
@@ -29,7 +30,7 @@ pub(super) async fn reset(
 ) -> Result<()> {
     announce(options, topics, out)?;
     let existing = options.user_topics().filter(|topic| topics.contains(topic));
-    let existing: BTreeSet<String> = existing.map(str::to_owned).collect();
+    let existing: BTreeSet<String> = existing.map(str::to_owned).collect_set();
     if existing.is_empty() {
         return Ok(());
     }
@@ -115,10 +116,13 @@ async fn input_offsets(
         Scenario::Earliest => return starts(groups, partitions).await,
         Scenario::Latest => return ends(groups, partitions).await,
         Scenario::TimestampMs(time) => return since(groups, partitions, time, out).await,
-        Scenario::Offset(offset) => partitions.iter().map(|it| (it.clone(), offset)).collect(),
+        Scenario::Offset(offset) => partitions.iter().map(|it| (it.clone(), offset)).collect_map(),
         Scenario::Shift(count) => {
             let positions = positions(groups, group, partitions, offset_reset, out).await?;
-            positions.into_iter().map(|(it, offset)| (it, offset.saturating_add(count))).collect()
+            positions
+                .into_iter()
+                .map(|(it, offset)| (it, offset.saturating_add(count)))
+                .collect_map()
         }
         Scenario::File(path) => planned(path, group, partitions)?,
     };
@@ -135,9 +139,10 @@ async fn positions(
 ) -> Result<Offsets> {
     let committed = groups.committed_offsets(group).await?.into_iter();
     let committed = committed.filter(|(partition, _)| partitions.contains(partition));
-    let mut offsets: Offsets = committed.map(|(partition, it)| (partition, it.offset)).collect();
+    let mut offsets: Offsets =
+        committed.map(|(partition, it)| (partition, it.offset)).collect_map();
     let without: BTreeSet<TopicPartition> =
-        partitions.iter().filter(|it| !offsets.contains_key(*it)).cloned().collect();
+        partitions.iter().filter(|it| !offsets.contains_key(*it)).cloned().collect_set();
     let Some(first) = without.first() else {
         return Ok(offsets);
     };
@@ -194,7 +199,7 @@ async fn within_range(
     mut offsets: Offsets,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
-    let partitions: BTreeSet<TopicPartition> = offsets.keys().cloned().collect();
+    let partitions: BTreeSet<TopicPartition> = offsets.keys().cloned().collect_set();
     let starts = starts(groups, &partitions).await?;
     let ends = ends(groups, &partitions).await?;
     for (partition, offset) in &mut offsets {

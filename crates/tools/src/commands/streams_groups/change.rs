@@ -13,6 +13,7 @@ use client::{Admin, ErrorCode, TopicPartition};
 use inspection::failure::execution_failure;
 use inspection::groups::ClusterGroups;
 use inspection::offset_reset::check_partitions;
+use protocol::Collect;
 use terminal::arguments::Values;
 use terminal::output::Output;
 
@@ -120,7 +121,7 @@ async fn committed_sources(
     described: &StreamsGroupDescription,
 ) -> Result<BTreeSet<TopicPartition>> {
     let committed = groups.committed_offsets(&described.group.group_id).await?.into_keys();
-    Ok(committed.filter(|it| is_source(described, &it.topic)).collect())
+    Ok(committed.filter(|it| is_source(described, &it.topic)).collect_set())
 }
 
 fn topics_to_delete(described: &StreamsGroupDescription, values: &Values) -> Result<Vec<String>> {

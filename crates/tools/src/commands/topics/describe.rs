@@ -1,6 +1,6 @@
 //! `--describe`: requests all that the description of topics needs.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -8,8 +8,8 @@ use anyhow::Result;
 use client::admin::{self, ConfigEntry, ConfigResource, PartitionDescription, TopicDescription};
 use client::exception::Exception;
 use client::{Admin, TopicPartition};
-use protocol::Uuid;
 use protocol::uuid::UuidError;
+use protocol::{Collect, Uuid};
 use terminal::arguments::jopt::Parsed;
 use terminal::output::Output;
 
@@ -95,7 +95,7 @@ impl DescribeArguments {
         let resources: Vec<_> = topics.into_iter().map(ConfigResource::topic).collect();
         let mut configs = admin.describe_configs(&resources, false).await;
         let cluster = admin.describe_cluster().await?;
-        let live: BTreeSet<_> = cluster.nodes.iter().map(|each| each.id).collect();
+        let live = cluster.nodes.iter().map(|each| each.id).collect_set();
         let reassignments = reassignments(admin, &described).await?;
         for topic in described {
             let resource = ConfigResource::topic(&topic.name);

@@ -11,7 +11,7 @@ use client::admin::{ActiveProducer, DescribedTransaction, TopicDescription, Tran
 use client::probe::Probe;
 use client::{Admin, Properties, TopicPartition};
 use inspection::{collected, require_all_ids};
-use protocol::ErrorCode;
+use protocol::{Collect, ErrorCode};
 
 use crate::cluster::{self, SILENCE};
 use crate::java_text::optional;
@@ -111,7 +111,7 @@ impl Search {
         let mut partitions = Vec::from_iter(candidates.iter().map(|it| it.partition.clone()));
         partitions.dedup();
         let still_open = self.idle_since(&admin, &partitions, i64::MAX).await?;
-        let still_open = BTreeSet::from_iter(still_open.iter().map(Candidate::start));
+        let still_open = still_open.iter().map(Candidate::start).collect_set();
         candidates.retain(|candidate| still_open.contains(&candidate.start()));
 
         if candidates.iter().any(|candidate| !known.contains_key(&candidate.producer.id))
@@ -198,7 +198,7 @@ async fn known_transactions(
     admin: &Admin,
     candidates: &[Candidate],
 ) -> Result<BTreeMap<i64, DescribedTransaction>> {
-    let producer_ids: BTreeSet<i64> = candidates.iter().map(|each| each.producer.id).collect();
+    let producer_ids: BTreeSet<i64> = candidates.iter().map(|each| each.producer.id).collect_set();
     let filter = TransactionFilter {
         producer_ids: producer_ids.iter().copied().collect(),
         ..TransactionFilter::default()
@@ -208,8 +208,8 @@ async fn known_transactions(
         failed(what, &error.into())
     })?;
     let mut known = BTreeMap::new();
-    let producer_of: BTreeMap<_, _> =
-        listed.iter().map(|each| (&each.transactional_id, each.producer_id)).collect();
+    let producer_of =
+        listed.iter().map(|each| (&each.transactional_id, each.producer_id)).collect_map();
     let ids: Vec<_> = producer_of.keys().collect();
     for (id, described) in admin.describe_transactions(&ids).await {
         match described {

@@ -20,6 +20,7 @@ use anyhow::{Result, anyhow};
 use client::consumer::{Rebalance, RebalanceListener};
 use client::exception::Exception;
 use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, ErrorKind, Properties, TopicPartition};
+use protocol::Collect;
 use terminal::call::Call;
 use terminal::output::Output;
 use tokio::task::yield_now;
@@ -112,7 +113,7 @@ async fn read(plan: &Plan, consumer: &mut Consumer, shutdown: &mut Shutdown) -> 
         print(&events::records_consumed(records.len(), &summary))?;
         if !plan.is_auto_commit {
             let offsets = summary.into_iter().map(|(key, it)| (key, it.offset_max + 1));
-            commit(consumer, &offsets.collect(), shutdown).await?;
+            commit(consumer, &offsets.collect_map(), shutdown).await?;
         }
     }
     Ok(())
@@ -140,7 +141,7 @@ async fn commit(
     offsets: &BTreeMap<TopicPartition, i64>,
     shutdown: &mut Shutdown,
 ) -> Result<()> {
-    let request = offsets.iter().map(|(key, offset)| (key.clone(), (*offset).into())).collect();
+    let request = offsets.iter().map(|(key, offset)| (key.clone(), (*offset).into())).collect_map();
     let mut committing = pin!(consumer.commit(&request));
     let outcome = match shutdown.until_signal(&mut committing).await? {
         Some(outcome) => outcome,

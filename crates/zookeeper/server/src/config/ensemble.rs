@@ -13,6 +13,7 @@ use std::net::IpAddr;
 use std::path::Path;
 
 use net::transport::Address;
+use protocol::Collect;
 use security::text_file::to_utf8;
 
 use super::error::ConfigError;
@@ -81,7 +82,7 @@ impl Ensemble {
         match (ensemble.members.len(), properties.flag("standaloneEnabled")?) {
             (0 | 1, None | Some(true)) => {
                 let own = ensemble.client_addresses.into_values().map(|address| (0, address));
-                return Ok(Self { client_addresses: own.collect(), ..Self::default() });
+                return Ok(Self { client_addresses: own.collect_map(), ..Self::default() });
             }
             // The official image defines one server by default.
             (0, _) if sources.file.is_none() => return Ok(ensemble),

@@ -5,6 +5,7 @@
 use std::collections::BTreeSet;
 
 use net::transport::Address;
+use protocol::Collect;
 
 use super::error::ConfigError;
 use super::images::PROMETHEUS_PROVIDER;
@@ -33,7 +34,7 @@ pub struct AdminConfig {
 impl MonitoringConfig {
     pub(super) fn read(properties: &Properties) -> Result<Self, ConfigError> {
         let words = properties.get("4lw.commands.whitelist").unwrap_or_default().split(',');
-        let whitelist = BTreeSet::from_iter(words.map(|word| word.trim().to_owned()));
+        let whitelist = words.map(|word| word.trim().to_owned()).collect_set();
         for word in whitelist.iter().filter(|it| it.len() != 4 && !matches!(it.as_str(), "" | "*"))
         {
             properties.warn(format!(

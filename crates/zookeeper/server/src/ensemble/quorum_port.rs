@@ -26,7 +26,7 @@ use protocol::generated::{
     EndQuorumEpochRequest,
 };
 use protocol::wire::{Message, Reader};
-use protocol::{ApiKey, ErrorCode};
+use protocol::{ApiKey, Collect, ErrorCode};
 use quorum::{
     ObserverOptions, OpenError, Quorum, QuorumLogConfig, QuorumOptions, QuorumTask, Via,
     VoterOptions,
@@ -104,7 +104,7 @@ pub(crate) async fn open(
         cluster_id: node.status.borrow().ensemble.clone(),
         listener: LISTENER.to_owned(),
         bootstrap: node.peers().map(|(_, member)| member.quorum.clone()).collect(),
-        fixed_addresses: members.map(|(id, member)| (id, member.quorum.clone())).collect(),
+        fixed_addresses: members.map(|(id, member)| (id, member.quorum.clone())).collect_map(),
         request_timeout: config.peer_timeout,
         retry_pause: Duration::from_millis(20),
         fetch_bytes_max: 1 << 20,

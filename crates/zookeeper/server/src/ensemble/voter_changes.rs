@@ -16,6 +16,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use net::transport::Address;
+use protocol::Collect;
 use protocol::ids::LeaderEpoch;
 use quorum::Quorum;
 use raft::{Endpoint, KraftVersion, ReplicaKey, Voter, VoterChange};
@@ -59,7 +60,7 @@ pub(crate) fn member(node: &Node, id: i32) -> Option<Member> {
 }
 
 pub(crate) fn voter_ids(quorum: &Quorum) -> BTreeSet<i32> {
-    quorum.voters().iter().map(|voter| voter.key.id).collect()
+    quorum.voters().iter().map(|voter| voter.key.id).collect_set()
 }
 
 /// Waits until the servers that the last `reconfig` has removed may stop. Cancel safe.
@@ -67,7 +68,7 @@ pub(crate) async fn await_removals(node: &Node) {
     let Some(quorum) = node.quorum.get() else { return };
     let mut status = quorum.status();
     while let Some(ensemble) = reconfigured(node) {
-        let (target, voters) = (ensemble.members.into_keys().collect(), voter_ids(quorum));
+        let (target, voters) = (ensemble.members.into_keys().collect_set(), voter_ids(quorum));
         let leader = status.borrow().leader.map(|it| it.id);
         if are_removals_complete(&target, &voters, leader) || status.changed().await.is_err() {
             return;
@@ -146,7 +147,7 @@ impl<'a> VoterChanges<'a> {
             ErrorCode::BAD_ARGUMENTS
         })?;
         let (target, deadline) =
-            (new.members.keys().copied().collect(), Instant::now() + config.peer_timeout);
+            (new.members.keys().copied().collect_set(), Instant::now() + config.peer_timeout);
         loop {
             let Some(changes) = self.view().reconfig_changes(&target) else {
                 return Err(ErrorCode::NEW_CONFIG_NO_QUORUM);
@@ -167,7 +168,7 @@ impl<'a> VoterChanges<'a> {
         let _turn = self.turn.lock().await;
         let (view, reconfigured) = (self.view(), reconfigured(self.node));
         let target = match &reconfigured {
-            Some(ensemble) => ensemble.members.keys().copied().collect(),
+            Some(ensemble) => ensemble.members.keys().copied().collect_set(),
             None if view.needs_other_leader() => return self.hand_over().await.map(|()| false),
             None => view.agreed_voters(),
         };
@@ -219,7 +220,7 @@ impl<'a> VoterChanges<'a> {
         let since_ms = now.wall_ms - self.node.config.peer_timeout.as_millis() as i64;
         let described = self.quorum.describe(now).into_iter();
         let replicas = described.flat_map(|it| it.voters.into_iter().chain(it.observers));
-        replicas.filter(|it| it.last_fetch_ms >= since_ms).map(|it| it.key.id).collect()
+        replicas.filter(|it| it.last_fetch_ms >= since_ms).map(|it| it.key.id).collect_set()
     }
 
     fn view(&self) -> View {

@@ -2,10 +2,11 @@
 //!
 //! The watches are copied in pages between requests, so a report is not of one instant.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::Arc;
 
+use protocol::Collect;
 use serde_json::{Value, json};
 use tokio::task::yield_now;
 use znode::WatchKinds;
@@ -59,7 +60,7 @@ fn by_session(rows: &Rows) -> BTreeMap<SessionId, Vec<&str>> {
 impl WatchSummary {
     /// The numbers of connections, paths and watches.
     fn counts(&self) -> [usize; 3] {
-        let sessions = BTreeSet::from_iter(self.0.iter().map(|row| row.1));
+        let sessions = self.0.iter().map(|row| row.1).collect_set();
         [sessions.len(), by_path(&self.0).count(), self.0.len()]
     }
 }

@@ -18,7 +18,6 @@ mod acceptor;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeSet;
 use std::io::{self, ErrorKind};
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
@@ -26,6 +25,7 @@ use std::time::Duration;
 use net::connector::Handshake;
 use net::transport::{Acceptor, Connection};
 use net::{BoxFuture, nonce};
+use protocol::Collect;
 use tokio::io::AsyncReadExt;
 use tokio::runtime::Handle;
 use tokio::time::timeout;
@@ -55,7 +55,7 @@ impl PeerSecurity {
     pub(crate) fn load(config: &Config, runtime: &Handle) -> Result<Arc<Self>, ConfigError> {
         let settings = config.security.quorum.clone();
         let tls = settings.tls.as_ref().map(|tls| Tls::load(tls, runtime)).transpose()?;
-        let hosts = BTreeSet::from_iter(config.peers().map(|(_, it)| it.quorum.host.clone()));
+        let hosts = config.peers().map(|(_, it)| it.quorum.host.clone()).collect_set();
         Ok(Arc::new(Self {
             settings,
             tls,

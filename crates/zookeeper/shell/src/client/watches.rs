@@ -3,6 +3,7 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
 use znode::wire::{ErrorCode, EventType, Request, SetWatches2, WatchRequest, WatcherEvent, Zxid};
 
 /// The size at which a SetWatches request is split, as in the Java client.
@@ -84,7 +85,7 @@ impl Watches {
             let is_selected = [selector as i32, WatcherType::Any as i32].contains(&request.kind);
             (is_selected && self.0.remove(&(kind, request.path.clone()))).then_some(event)
         });
-        removed.collect()
+        removed.collect_set()
     }
 
     /// The requests that set all watches again, and fire those with a change after `zxid`.

@@ -7,6 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use protocol::Collect;
+
 use crate::path;
 use crate::wire::{ConnectionId, EventType};
 
@@ -89,7 +91,7 @@ impl Watches {
         };
         let watchers = self.by_path.get(path).into_iter().flatten();
         let watchers = watchers.filter(|it| it.1.intersects(one_time.with(WatchKinds::PERSISTENT)));
-        let mut triggered: BTreeSet<_> = watchers.map(|(connection, _)| *connection).collect();
+        let mut triggered = watchers.map(|(connection, _)| *connection).collect_set();
         for connection in &triggered {
             self.remove(*connection, path, one_time);
         }

@@ -4,6 +4,7 @@ use axum::response::{IntoResponse, Response};
 use connect_api::Bytes;
 use hyper::header::LOCATION;
 use hyper::{HeaderMap, StatusCode};
+use protocol::Collect;
 use serde::Serialize;
 
 use crate::herder::{
@@ -101,7 +102,9 @@ pub(super) async fn patch(
     Segments(name): Segments,
     Json(entries): Json<Entries>,
 ) -> RestResult {
-    Ok(json_response(herder.patch_connector_config(&name, entries.0.into_iter().collect()).await?))
+    Ok(json_response(
+        herder.patch_connector_config(&name, entries.0.into_iter().collect_map()).await?,
+    ))
 }
 
 pub(super) async fn info(herder: Herder, Segments(name): Segments) -> RestResult {

@@ -1,11 +1,12 @@
 //! A snapshot and its findings, as one screen of text or as one JSON object.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::io;
 
 use inspection::findings::{Condition, Finding, Severity, cause_of, condition, out_of_sync};
 use inspection::quorum::{Quorum, QuorumState};
 use inspection::{LogDir, Snapshot, TierUsage};
+use protocol::Collect;
 use serde_json::{Value, json};
 use terminal::Style;
 use terminal::json_line::{Object, array};
@@ -143,7 +144,7 @@ fn condition_counts(snapshot: &Snapshot) -> [usize; 3] {
 }
 
 fn topic_count(snapshot: &Snapshot) -> usize {
-    snapshot.topology.partitions.keys().map(|it| &it.topic).collect::<BTreeSet<_>>().len()
+    snapshot.topology.partitions.keys().map(|it| &it.topic).collect_set().len()
 }
 
 fn object(snapshot: &Snapshot, findings: &[Finding], now_ms: i64) -> Object {

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use protocol::Collect;
 use security::Secret;
 use znode::digest_md5::Users;
 use znode::{Authentication, DigestHash};
@@ -37,7 +38,7 @@ pub(super) fn read(
         x509_super_user: text("X509AuthenticationProvider.superUser"),
         sasl_users,
         uses_kerberos: security.kerberos.is_some(),
-        sasl_super_users: super_keys.filter_map(text).collect(),
+        sasl_super_users: super_keys.filter_map(text).collect_set(),
         any_sasl_user: text("letAnySaslUserDoX"),
         allows_failed_sasl: properties.is_enabled("allowSaslFailedClients")?,
         initial_acl: Vec::new(),
@@ -96,7 +97,7 @@ fn read_ensemble_names(
             "it requires EnsembleAuthenticationProvider in authProvider.N",
         ));
     }
-    Ok(names.split(',').map(|name| name.trim().to_owned()).collect())
+    Ok(names.split(',').map(|name| name.trim().to_owned()).collect_set())
 }
 
 fn read_users(

@@ -5,6 +5,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
+use protocol::Collect;
 use security::Secret;
 use security::jaas::JaasFile;
 use znode::acl;
@@ -78,7 +79,8 @@ pub(super) fn sections(sources: &Sources<'_>, file: &JaasFile) -> Result<Section
                 return Err(ConfigError::key(&names[1], reason));
             }
             let keys = users.iter().map(|user| format!("user_{user}"));
-            sections.insert(section, keys.zip(passwords.into_iter().map(Secret::new)).collect());
+            sections
+                .insert(section, keys.zip(passwords.into_iter().map(Secret::new)).collect_map());
         }
     }
     if is_enabled(sources, QUORUM_SASL)? && file.section("QuorumLearner").is_none() {

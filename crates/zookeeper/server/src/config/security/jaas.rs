@@ -7,6 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use protocol::Collect;
 use security::Secret;
 use security::jaas::{JaasFile, KERBEROS_MODULE, LoginContext, PLAIN_MODULE, SCRAM_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
@@ -104,7 +105,7 @@ impl Jaas {
     /// The options `user_NAME`.
     pub(super) fn users(&self, section: &str) -> Result<Users, ConfigError> {
         let user = |(key, value): (String, _)| Some((key.strip_prefix("user_")?.to_owned(), value));
-        Ok(self.options(section)?.into_iter().filter_map(user).collect())
+        Ok(self.options(section)?.into_iter().filter_map(user).collect_map())
     }
 
     pub(super) fn login(&self, section: &str) -> Result<Login, ConfigError> {
@@ -129,7 +130,7 @@ impl Jaas {
             let fault = format!("has {class}, which is not supported; use {}", MODULES[0]);
             return Err(invalid(section, &fault));
         }
-        Ok(context.modules().flat_map(|(_, options)| options.clone()).collect())
+        Ok(context.modules().flat_map(|(_, options)| options.clone()).collect_map())
     }
 }
 
