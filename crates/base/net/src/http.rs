@@ -8,6 +8,7 @@
 //! - An error contains no text of the response, which may have a token or repeat a secret.
 //! - The caller's future drives the connection, so a cancelled request closes it.
 
+use crate::BoxFuture;
 use crate::address_attempts::{AttemptError, first_success, resolve};
 use crate::timers::Timers;
 use crate::tls::{TlsConnector, TlsError};
@@ -166,40 +167,48 @@ impl Client {
     ///
     /// # Errors
     /// As [`Self::connect`] and [`Session::send`].
-    pub async fn send(&self, request: Request<Body>) -> Result<Response<Bytes>, HttpError> {
-        let url = request.uri().clone();
-        let origin = Origin::of(&url).ok_or(HttpError::InvalidUrl)?;
-        let mut session = match self.take_idle(&origin) {
-            Some(session) => session,
-            None => self.connect(&url).await?,
-        };
-        let response = session.send(request).await?;
-        self.keep_idle(origin, session);
-        Ok(response)
+    pub fn send(
+        &self,
+        request: Request<Body>,
+    ) -> BoxFuture<'_, Result<Response<Bytes>, HttpError>> {
+        Box::pin(async move {
+            let url = request.uri().clone();
+            let origin = Origin::of(&url).ok_or(HttpError::InvalidUrl)?;
+            let mut session = match self.take_idle(&origin) {
+                Some(session) => session,
+                None => self.connect(&url).await?,
+            };
+            let response = session.send(request).await?;
+            self.keep_idle(origin, session);
+            Ok(response)
+        })
     }
 
     /// Opens a new connection, for a caller that limits connecting and sending separately.
     ///
     /// # Errors
     /// When the server cannot be reached, or is not trusted.
-    pub async fn connect(&self, url: &Uri) -> Result<Session, HttpError> {
-        let Origin { address, uses_tls } = Origin::of(url).ok_or(HttpError::InvalidUrl)?;
-        let proxy = self.options.proxy.as_ref();
-        let is_forwarded = proxy.is_some_and(|proxy| proxy.forwards_http && !uses_tls);
-        let peer = proxy.map_or(&address, |proxy| &proxy.address);
-        let opened = self.open(peer).await;
-        let mut connection =
-            opened.map_err(|cause| HttpError::Connect { address: peer.clone(), cause })?;
-        if let Some(proxy) = proxy.filter(|_| !is_forwarded) {
-            connection = tunnel(connection, &address, proxy).await?;
-        }
-        if uses_tls {
-            let tls = self.options.tls.as_ref().ok_or(HttpError::InvalidUrl)?;
-            connection = tls.connect(connection, &address.host).await.map_err(HttpError::Tls)?;
-        }
-        let (sender, driver) = handshake(connection).await?;
-        let ClientOptions { read_timeout, body_bytes_max, .. } = self.options;
-        Ok(Session { sender, driver: Some(driver), is_forwarded, read_timeout, body_bytes_max })
+    pub fn connect<'a>(&'a self, url: &'a Uri) -> BoxFuture<'a, Result<Session, HttpError>> {
+        Box::pin(async move {
+            let Origin { address, uses_tls } = Origin::of(url).ok_or(HttpError::InvalidUrl)?;
+            let proxy = self.options.proxy.as_ref();
+            let is_forwarded = proxy.is_some_and(|proxy| proxy.forwards_http && !uses_tls);
+            let peer = proxy.map_or(&address, |proxy| &proxy.address);
+            let opened = self.open(peer).await;
+            let mut connection =
+                opened.map_err(|cause| HttpError::Connect { address: peer.clone(), cause })?;
+            if let Some(proxy) = proxy.filter(|_| !is_forwarded) {
+                connection = tunnel(connection, &address, proxy).await?;
+            }
+            if uses_tls {
+                let tls = self.options.tls.as_ref().ok_or(HttpError::InvalidUrl)?;
+                connection =
+                    tls.connect(connection, &address.host).await.map_err(HttpError::Tls)?;
+            }
+            let (sender, driver) = handshake(connection).await?;
+            let ClientOptions { read_timeout, body_bytes_max, .. } = self.options;
+            Ok(Session { sender, driver: Some(driver), is_forwarded, read_timeout, body_bytes_max })
+        })
     }
 
     async fn open(&self, address: &Address) -> io::Result<Connection> {

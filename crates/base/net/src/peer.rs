@@ -7,6 +7,7 @@
 
 mod connection;
 
+use crate::BoxFuture;
 use crate::address_attempts;
 use crate::connector::Connector;
 use crate::request_connection::{RequestConnection, RequestConnectionOptions, ResponseBytes};
@@ -140,7 +141,7 @@ impl Peer {
             State::Paused { failure_count, .. } => *failure_count,
             State::Open(_) | State::Closed => 0,
         };
-        match Box::pin(self.connect()).await {
+        match self.connect().await {
             Ok(open) => {
                 let open = Arc::new(open);
                 *state = State::Open(Arc::clone(&open));
@@ -162,20 +163,22 @@ impl Peer {
         }
     }
 
-    async fn connect(&self) -> Result<PeerConnection, PeerError> {
-        let Self { connector, address, options, expected, .. } = self;
-        let mut candidates = RequestConnection::resolve(connector.transport(), address).await?;
-        candidates.sort_by_key(|candidate| self.demoted.iter().position(|it| it == candidate));
-        let attempt = |resolved| {
-            PeerConnection::open(
-                connector,
-                address,
-                resolved,
-                &options.connection,
-                expected.as_ref(),
-            )
-        };
-        address_attempts::first_success(candidates, connector.timers(), attempt).await
+    fn connect(&self) -> BoxFuture<'_, Result<PeerConnection, PeerError>> {
+        Box::pin(async move {
+            let Self { connector, address, options, expected, .. } = self;
+            let mut candidates = RequestConnection::resolve(connector.transport(), address).await?;
+            candidates.sort_by_key(|candidate| self.demoted.iter().position(|it| it == candidate));
+            let attempt = |resolved| {
+                PeerConnection::open(
+                    connector,
+                    address,
+                    resolved,
+                    &options.connection,
+                    expected.as_ref(),
+                )
+            };
+            address_attempts::first_success(candidates, connector.timers(), attempt).await
+        })
     }
 
     /// The IP address of the connection, unless one is being opened.

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::BoxFuture;
 use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::{DescribeClusterRequest, FindCoordinatorRequest, MetadataRequest};
 use protocol::sync::lock;
@@ -152,7 +153,7 @@ impl Cluster {
 
     async fn run_refreshes(self) {
         while let Some(refresh) = self.next_refresh() {
-            let exchange: &Exchange<'_, _> = &|it| Box::pin(self.refresh_over(it, &refresh));
+            let exchange: &Exchange<'_, _> = &|it| self.refresh_over(it, &refresh);
             let mut result = self.on_any_node(exchange).await;
             if let Ok(Err(_)) = result {
                 result = self.on_bootstrap_node(exchange).await;
@@ -169,25 +170,29 @@ impl Cluster {
     }
 
     /// The outer error is a failure of this node; the inner one demands a rebootstrap (KIP-1102).
-    async fn refresh_over(
-        &self,
+    fn refresh_over<'a>(
+        &'a self,
         connection: Connection,
-        refresh: &Refresh,
-    ) -> Result<Result<Arc<Metadata>>> {
-        if self.is_controllers() {
-            return self.describe_controllers(&connection).await.map(Ok);
-        }
-        let is_complete = refresh.scope == Scope::All;
-        let request = metadata_request(refresh.scope, &refresh.topics);
-        let response = connection.send(&request, METADATA_VERSION).await;
-        let response = response.map_err(|error| self.with_listener_hint(&connection, error))?;
-        let response = response.decode()?;
-        if response.error_code == ErrorCode::REBOOTSTRAP_REQUIRED && self.0.settings.rebootstraps {
-            let error = Error::broker(response.error_code, None);
-            return Ok(Err(error.with_severity(Severity::Retriable)));
-        }
-        Error::check(response.error_code, None)?;
-        self.update(|cached| cached.merged(&response, is_complete, Instant::now())).map(Ok)
+        refresh: &'a Refresh,
+    ) -> BoxFuture<'a, Result<Result<Arc<Metadata>>>> {
+        Box::pin(async move {
+            if self.is_controllers() {
+                return self.describe_controllers(&connection).await.map(Ok);
+            }
+            let is_complete = refresh.scope == Scope::All;
+            let request = metadata_request(refresh.scope, &refresh.topics);
+            let response = connection.send(&request, METADATA_VERSION).await;
+            let response = response.map_err(|error| self.with_listener_hint(&connection, error))?;
+            let response = response.decode()?;
+            if response.error_code == ErrorCode::REBOOTSTRAP_REQUIRED
+                && self.0.settings.rebootstraps
+            {
+                let error = Error::broker(response.error_code, None);
+                return Ok(Err(error.with_severity(Severity::Retriable)));
+            }
+            Error::check(response.error_code, None)?;
+            self.update(|cached| cached.merged(&response, is_complete, Instant::now())).map(Ok)
+        })
     }
 
     async fn describe_controllers(&self, connection: &Connection) -> Result<Arc<Metadata>> {

@@ -5,6 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use net::BoxFuture;
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -53,31 +54,36 @@ impl Coordinator {
     ///
     /// All requests use one connection, because a stale broker may report a deleted topic's id.
     /// Metadata is requested first, so a recreation between them leaves the offsets the former id.
-    pub(crate) async fn committed_with_ids(
-        &self,
-        partitions: &Partitions,
-    ) -> Result<(Offsets, TopicIds)> {
-        let connection = self.connection().await?;
-        let ids = self.existing_topics(&connection, partitions.iter()).await?;
-        let topic_ids = partitions.iter().filter_map(|it| Some((it.clone(), *ids.get(&it.topic)?)));
-        let topic_ids: TopicIds = topic_ids.filter(|(_, id)| !id.is_zero()).collect_map();
-        let has_ids = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)? == OFFSET_FETCH;
-        let (by_id, by_name) =
-            partitions.iter().cloned().partition(|it| has_ids && topic_ids.contains_key(it));
-        let named = self.committed_by_name(&connection, &by_name).await?;
-        let (mut committed, orphaned): (Offsets, Offsets) =
-            named.into_iter().partition(|(it, _)| ids.contains_key(&it.topic));
-        // If the topic exists by now, the offsets may be its own.
-        if !orphaned.is_empty()
-            && !self.existing_topics(&connection, orphaned.keys()).await?.is_empty()
-        {
-            return Err(Error::broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
-        }
-        for partition in orphaned.keys() {
-            tracing::warn!("Ignoring the committed offset of {partition}: the topic was deleted");
-        }
-        committed.extend(self.committed_by_id(&connection, &by_id, &ids).await?);
-        Ok((committed, topic_ids))
+    pub(crate) fn committed_with_ids<'a>(
+        &'a self,
+        partitions: &'a Partitions,
+    ) -> BoxFuture<'a, Result<(Offsets, TopicIds)>> {
+        Box::pin(async move {
+            let connection = self.connection().await?;
+            let ids = self.existing_topics(&connection, partitions.iter()).await?;
+            let topic_ids =
+                partitions.iter().filter_map(|it| Some((it.clone(), *ids.get(&it.topic)?)));
+            let topic_ids: TopicIds = topic_ids.filter(|(_, id)| !id.is_zero()).collect_map();
+            let has_ids = connection.version(ApiKey::OffsetFetch, OFFSET_FETCH)? == OFFSET_FETCH;
+            let (by_id, by_name) =
+                partitions.iter().cloned().partition(|it| has_ids && topic_ids.contains_key(it));
+            let named = self.committed_by_name(&connection, &by_name).await?;
+            let (mut committed, orphaned): (Offsets, Offsets) =
+                named.into_iter().partition(|(it, _)| ids.contains_key(&it.topic));
+            // If the topic exists by now, the offsets may be its own.
+            if !orphaned.is_empty()
+                && !self.existing_topics(&connection, orphaned.keys()).await?.is_empty()
+            {
+                return Err(Error::broker(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, None));
+            }
+            for partition in orphaned.keys() {
+                tracing::warn!(
+                    "Ignoring the committed offset of {partition}: the topic was deleted"
+                );
+            }
+            committed.extend(self.committed_by_id(&connection, &by_id, &ids).await?);
+            Ok((committed, topic_ids))
+        })
     }
 
     /// The coordinator's [`reported_ids`] for the topics of these partitions.

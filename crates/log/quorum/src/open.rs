@@ -3,6 +3,7 @@
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use net::BoxFuture;
 use protocol::Uuid;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
@@ -152,80 +153,87 @@ impl Quorum {
         Self::open_as(disk, health, options, Some(voter), now).await
     }
 
-    async fn open_as(
+    fn open_as(
         disk: Arc<dyn Disk>,
         health: Arc<DirectoryHealth>,
         options: QuorumOptions,
         voter: Option<VoterOptions>,
         now: Now,
-    ) -> Result<(Self, QuorumTask), OpenError> {
-        let identity = options.identity;
-        identity.create_directory(disk.as_ref(), &options.log_dir).await?;
-        let directory = options.identity.directory(&options.log_dir);
-        let election = load_election(disk.as_ref(), &directory).await;
-        let mut snapshots = snapshot_files::tidy(disk.as_ref(), &directory).await?;
-        let readable =
-            snapshot_reader::verify_latest(disk.as_ref(), &directory, &mut snapshots).await?;
-        let latest = readable.snapshot.as_ref().map(|snapshot| snapshot.id);
-        let mut checkpoints = Checkpoints::load(disk.as_ref(), identity, &directory).await?;
-        let durable = checkpoints.recovery_point;
-        let log = open_log(&disk, &health, &options, &readable, durable, now).await?;
-        check_end(&log, &options, checkpoints)?;
-        if log.recovery_point() < durable {
-            // A crash has come between a truncation and its checkpoint, or this start has truncated
-            // the log. The next recovery must not trust what is appended from here on.
-            let saved = checkpoints;
-            checkpoints.recovery_point = log.recovery_point();
-            checkpoints.save(disk.as_ref(), identity, &directory, saved).await?;
-        }
-        forget_unreachable(disk.as_ref(), &directory, &log, &mut snapshots).await?;
-        let history = read_history(disk.as_ref(), identity, &log, &snapshots, &readable).await?;
-        let (election, malformed) = match election {
-            Err(OpenError::QuorumState { path, source }) => {
-                (ElectionState::NONE, Some((path, source)))
+    ) -> BoxFuture<'static, Result<(Self, QuorumTask), OpenError>> {
+        Box::pin(async move {
+            let identity = options.identity;
+            identity.create_directory(disk.as_ref(), &options.log_dir).await?;
+            let directory = options.identity.directory(&options.log_dir);
+            let election = load_election(disk.as_ref(), &directory).await;
+            let mut snapshots = snapshot_files::tidy(disk.as_ref(), &directory).await?;
+            let readable =
+                snapshot_reader::verify_latest(disk.as_ref(), &directory, &mut snapshots).await?;
+            let latest = readable.snapshot.as_ref().map(|snapshot| snapshot.id);
+            let mut checkpoints = Checkpoints::load(disk.as_ref(), identity, &directory).await?;
+            let durable = checkpoints.recovery_point;
+            let log = open_log(&disk, &health, &options, &readable, durable, now).await?;
+            check_end(&log, &options, checkpoints)?;
+            if log.recovery_point() < durable {
+                // A crash has come between a truncation and its checkpoint, or this start has truncated
+                // the log. The next recovery must not trust what is appended from here on.
+                let saved = checkpoints;
+                checkpoints.recovery_point = log.recovery_point();
+                checkpoints.save(disk.as_ref(), identity, &directory, saved).await?;
             }
-            election => (election?, None),
-        };
-        let last_epoch = log.latest_epoch().map(|(epoch, _)| epoch);
-        let (timeouts, seed) = match &voter {
-            Some(voter) => (voter.timeouts, voter.seed),
-            None => (Timeouts::DEFAULT, 0),
-        };
-        let raft = Raft::new(Replica {
-            local: Voter::new(
-                ReplicaKey { id: options.node_id, directory_id: options.directory_id },
-                options.endpoints,
-            ),
-            election,
-            last_epoch: last_epoch.max(latest.map(|id| id.epoch)),
-            // Only what was committed gets into a snapshot.
-            committed: latest.map_or(Offset::ZERO, |id| id.offset).max(checkpoints.high_watermark),
-            history,
-            configured_voters: options.configured_voters,
-            is_observer: options.observer.is_some(),
-            joins: voter.as_ref().is_some_and(|voter| voter.joins),
-            timeouts,
-            seed,
-        });
-        let others = count_others(&raft);
-        check_voters(&raft, voter.is_some())?;
-        // Only now it is sure whether there are other voters.
-        match malformed {
-            Some((path, source)) if others == 0 || raft.is_observer() => {
-                return Err(OpenError::QuorumState { path, source });
+            forget_unreachable(disk.as_ref(), &directory, &log, &mut snapshots).await?;
+            let history =
+                read_history(disk.as_ref(), identity, &log, &snapshots, &readable).await?;
+            let (election, malformed) = match election {
+                Err(OpenError::QuorumState { path, source }) => {
+                    (ElectionState::NONE, Some((path, source)))
+                }
+                election => (election?, None),
+            };
+            let last_epoch = log.latest_epoch().map(|(epoch, _)| epoch);
+            let (timeouts, seed) = match &voter {
+                Some(voter) => (voter.timeouts, voter.seed),
+                None => (Timeouts::DEFAULT, 0),
+            };
+            let raft = Raft::new(Replica {
+                local: Voter::new(
+                    ReplicaKey { id: options.node_id, directory_id: options.directory_id },
+                    options.endpoints,
+                ),
+                election,
+                last_epoch: last_epoch.max(latest.map(|id| id.epoch)),
+                // Only what was committed gets into a snapshot.
+                committed: latest
+                    .map_or(Offset::ZERO, |id| id.offset)
+                    .max(checkpoints.high_watermark),
+                history,
+                configured_voters: options.configured_voters,
+                is_observer: options.observer.is_some(),
+                joins: voter.as_ref().is_some_and(|voter| voter.joins),
+                timeouts,
+                seed,
+            });
+            let others = count_others(&raft);
+            check_voters(&raft, voter.is_some())?;
+            // Only now it is sure whether there are other voters.
+            match malformed {
+                Some((path, source)) if others == 0 || raft.is_observer() => {
+                    return Err(OpenError::QuorumState { path, source });
+                }
+                Some((path, source)) => return Err(OpenError::LostVote { path, source }),
+                None => {}
             }
-            Some((path, source)) => return Err(OpenError::LostVote { path, source }),
-            None => {}
-        }
-        let config = &options.config;
-        let schedule =
-            SnapshotSchedule::new(config.snapshot_bytes_max, config.snapshot_interval_ms, now);
-        let snapshots =
-            Snapshots { retained: snapshots, damaged: readable.damaged.map(|(_, error)| error) };
-        let state = State::new(raft, schedule, snapshots, checkpoints);
-        let replica = LocalReplica::new(identity, disk, log, state);
-        let others = voter.map(|voter| voter.others).or(options.observer);
-        Ok(Self::new(replica, config, others.map(Arc::new)))
+            let config = &options.config;
+            let schedule =
+                SnapshotSchedule::new(config.snapshot_bytes_max, config.snapshot_interval_ms, now);
+            let snapshots = Snapshots {
+                retained: snapshots,
+                damaged: readable.damaged.map(|(_, error)| error),
+            };
+            let state = State::new(raft, schedule, snapshots, checkpoints);
+            let replica = LocalReplica::new(identity, disk, log, state);
+            let others = voter.map(|voter| voter.others).or(options.observer);
+            Ok(Self::new(replica, config, others.map(Arc::new)))
+        })
     }
 
     /// Damage that was found in the log when it was opened. Snapshots have what was there.

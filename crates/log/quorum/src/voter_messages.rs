@@ -4,6 +4,7 @@
 use std::borrow::Cow;
 use std::time::Duration;
 
+use net::BoxFuture;
 use net::peer::{Peer, PeerError};
 use net::request_connection::RequestError;
 use net::transport::Address;
@@ -47,57 +48,60 @@ macro_rules! read_response {
 ///
 /// # Errors
 /// When there is none.
-pub(crate) async fn ask(
-    peer: &Peer,
-    options: &ObserverOptions,
-    topic: &str,
-    request: &VoterRequest,
-    endpoints: &[Endpoint],
-) -> Result<Answered, PeerError> {
-    let cluster_id = Some(Cow::Borrowed(options.cluster_id.as_str()));
-    let timeout = options.request_timeout;
-    let answered = match request {
-        VoterRequest::Vote(vote) => {
-            let message = |version| vote_message(cluster_id, topic, vote, version);
-            send(peer, timeout, message, |answer| {
-                let partition = answer.topics.first().and_then(|topic| topic.partitions.first());
-                let is_granted = partition.is_some_and(|it| it.vote_granted);
-                let (answered, address) = read_response!(answer);
-                (VoterAnswer { is_granted, ..answered }, address)
-            })
-            .await
+pub(crate) fn ask<'a>(
+    peer: &'a Peer,
+    options: &'a ObserverOptions,
+    topic: &'a str,
+    request: &'a VoterRequest,
+    endpoints: &'a [Endpoint],
+) -> BoxFuture<'a, Result<Answered, PeerError>> {
+    Box::pin(async move {
+        let cluster_id = Some(Cow::Borrowed(options.cluster_id.as_str()));
+        let timeout = options.request_timeout;
+        let answered = match request {
+            VoterRequest::Vote(vote) => {
+                let message = |version| vote_message(cluster_id, topic, vote, version);
+                send(peer, timeout, message, |answer| {
+                    let partition =
+                        answer.topics.first().and_then(|topic| topic.partitions.first());
+                    let is_granted = partition.is_some_and(|it| it.vote_granted);
+                    let (answered, address) = read_response!(answer);
+                    (VoterAnswer { is_granted, ..answered }, address)
+                })
+                .await
+            }
+            VoterRequest::BeginEpoch(begin) => {
+                let message = |version| begin_message(cluster_id, topic, begin, endpoints, version);
+                send(peer, timeout, message, |answer| read_response!(answer)).await
+            }
+            VoterRequest::EndEpoch(end) => {
+                let message = end_message(cluster_id, topic, end, endpoints);
+                send(peer, timeout, |_| message, |answer| read_response!(answer)).await
+            }
+            VoterRequest::UpdateVoter(update) => {
+                let message = update_message(cluster_id, update);
+                send(
+                    peer,
+                    timeout,
+                    |_| message,
+                    |answer| {
+                        let leader = &answer.current_leader;
+                        let fields = (answer.error_code, leader.leader_id, leader.leader_epoch);
+                        read(ErrorCode::NONE, Some(fields), None)
+                    },
+                )
+                .await
+            }
+            VoterRequest::Join(join) => ask_to_join(peer, timeout, cluster_id, join).await,
+        };
+        match answered {
+            Err(
+                PeerError::Unsupported { .. }
+                | PeerError::Request(RequestError::Encode(EncodeError::FieldNotInVersion { .. })),
+            ) => Ok(read(ErrorCode::UNSUPPORTED_VERSION, None, None)),
+            answered => answered,
         }
-        VoterRequest::BeginEpoch(begin) => {
-            let message = |version| begin_message(cluster_id, topic, begin, endpoints, version);
-            send(peer, timeout, message, |answer| read_response!(answer)).await
-        }
-        VoterRequest::EndEpoch(end) => {
-            let message = end_message(cluster_id, topic, end, endpoints);
-            send(peer, timeout, |_| message, |answer| read_response!(answer)).await
-        }
-        VoterRequest::UpdateVoter(update) => {
-            let message = update_message(cluster_id, update);
-            send(
-                peer,
-                timeout,
-                |_| message,
-                |answer| {
-                    let leader = &answer.current_leader;
-                    let fields = (answer.error_code, leader.leader_id, leader.leader_epoch);
-                    read(ErrorCode::NONE, Some(fields), None)
-                },
-            )
-            .await
-        }
-        VoterRequest::Join(join) => ask_to_join(peer, timeout, cluster_id, join).await,
-    };
-    match answered {
-        Err(
-            PeerError::Unsupported { .. }
-            | PeerError::Request(RequestError::Encode(EncodeError::FieldNotInVersion { .. })),
-        ) => Ok(read(ErrorCode::UNSUPPORTED_VERSION, None, None)),
-        answered => answered,
-    }
+    })
 }
 
 async fn ask_to_join(

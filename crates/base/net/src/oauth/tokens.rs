@@ -6,6 +6,7 @@
 //!   [`REFRESH_WAIT`] and does not fail it.
 
 use super::{FetchError, Fetcher, Files};
+use crate::BoxFuture;
 use crate::timers::Timers;
 use crate::transport::Transport;
 use security::Secret;
@@ -82,25 +83,27 @@ impl TokenSource {
         });
     }
 
-    async fn refresh(self: Arc<Self>, fetcher: Fetcher) {
-        let _requesting = self.requesting.lock().await;
-        if !self.is_due() {
-            return;
-        }
-        let (config, requested_at) = (&self.config, Instant::now());
-        let state = match fetcher.token(config).await {
-            Ok(token) => State {
-                refresh_at: requested_at + config.refresh_age(token.lifetime),
-                token: Ok(Token {
-                    value: token.value,
-                    requested_at,
-                    expires_at: requested_at + token.lifetime,
-                }),
-                failure_count: 0,
-            },
-            Err(error) => self.after_failure(error),
-        };
-        self.state.send_replace(Some(state));
+    fn refresh(self: Arc<Self>, fetcher: Fetcher) -> BoxFuture<'static, ()> {
+        Box::pin(async move {
+            let _requesting = self.requesting.lock().await;
+            if !self.is_due() {
+                return;
+            }
+            let (config, requested_at) = (&self.config, Instant::now());
+            let state = match fetcher.token(config).await {
+                Ok(token) => State {
+                    refresh_at: requested_at + config.refresh_age(token.lifetime),
+                    token: Ok(Token {
+                        value: token.value,
+                        requested_at,
+                        expires_at: requested_at + token.lifetime,
+                    }),
+                    failure_count: 0,
+                },
+                Err(error) => self.after_failure(error),
+            };
+            self.state.send_replace(Some(state));
+        })
     }
 
     fn after_failure(&self, error: FetchError) -> State {

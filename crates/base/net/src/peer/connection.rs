@@ -8,6 +8,7 @@
 //! - A session with a lifetime is renewed before the first request that is sent near its end
 //!   (KIP-368). No request is queued in the middle of that exchange.
 
+use crate::BoxFuture;
 use crate::address_attempts::AttemptError;
 use crate::connector::{Connector, Identity};
 use crate::framing::FrameError;
@@ -304,36 +305,39 @@ impl PeerConnection {
     }
 
     /// Runs the SASL exchange if there are credentials, and returns the time to repeat it.
-    async fn log_in(&self, timeout: Duration) -> Result<Option<Instant>, PeerError> {
-        let Some(credentials) = self.connector.credentials() else {
-            return Ok(None);
-        };
-        let (address, key) = (self.address.clone(), ApiKey::SaslAuthenticate);
-        let version = self.version(key).ok_or(PeerError::Unsupported { address, key })?;
-        let (mut login, mut token) = self.start_login(&credentials, timeout).await?;
-        self.handshake(credentials.mechanism().name(), timeout).await?;
-        loop {
-            let sent_at = Instant::now();
-            let request = SaslAuthenticateRequest { auth_bytes: token.into() };
-            let response = self.connection.send(version, &request, timeout).await?;
-            let response = response.decode().map_err(RequestError::from)?;
-            if response.error_code != ErrorCode::NONE {
-                credentials.on_rejected();
-                let message = response.error_message.as_deref().or(response.error_code.message());
-                return Err(self.login_error(response.error_code, message.unwrap_or_default()));
-            }
-            let next = login.respond(&response.auth_bytes).map_err(|error| {
-                self.login_error(ErrorCode::SASL_AUTHENTICATION_FAILED, error.to_string())
-            })?;
-            let Some(next) = next else {
-                let lifetime_ms = u64::try_from(response.session_lifetime_ms).ok();
-                let renewal =
-                    |ms: u64| Duration::from_millis(ms.saturating_mul(RENEWAL_PERCENT) / 100);
-                let renewal = lifetime_ms.filter(|ms| *ms > 0).map(renewal);
-                return Ok(renewal.and_then(|renewal| sent_at.checked_add(renewal)));
+    fn log_in(&self, timeout: Duration) -> BoxFuture<'_, Result<Option<Instant>, PeerError>> {
+        Box::pin(async move {
+            let Some(credentials) = self.connector.credentials() else {
+                return Ok(None);
             };
-            token = next;
-        }
+            let (address, key) = (self.address.clone(), ApiKey::SaslAuthenticate);
+            let version = self.version(key).ok_or(PeerError::Unsupported { address, key })?;
+            let (mut login, mut token) = self.start_login(&credentials, timeout).await?;
+            self.handshake(credentials.mechanism().name(), timeout).await?;
+            loop {
+                let sent_at = Instant::now();
+                let request = SaslAuthenticateRequest { auth_bytes: token.into() };
+                let response = self.connection.send(version, &request, timeout).await?;
+                let response = response.decode().map_err(RequestError::from)?;
+                if response.error_code != ErrorCode::NONE {
+                    credentials.on_rejected();
+                    let message =
+                        response.error_message.as_deref().or(response.error_code.message());
+                    return Err(self.login_error(response.error_code, message.unwrap_or_default()));
+                }
+                let next = login.respond(&response.auth_bytes).map_err(|error| {
+                    self.login_error(ErrorCode::SASL_AUTHENTICATION_FAILED, error.to_string())
+                })?;
+                let Some(next) = next else {
+                    let lifetime_ms = u64::try_from(response.session_lifetime_ms).ok();
+                    let renewal =
+                        |ms: u64| Duration::from_millis(ms.saturating_mul(RENEWAL_PERCENT) / 100);
+                    let renewal = lifetime_ms.filter(|ms| *ms > 0).map(renewal);
+                    return Ok(renewal.and_then(|renewal| sent_at.checked_add(renewal)));
+                };
+                token = next;
+            }
+        })
     }
 
     /// Starts a SASL exchange, and returns the first token.

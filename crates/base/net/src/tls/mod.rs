@@ -17,6 +17,7 @@ mod stream;
 mod tests;
 mod verifier;
 
+use crate::BoxFuture;
 use crate::timers::Timers;
 use crate::transport::Connection;
 use keys::Keys;
@@ -176,21 +177,23 @@ impl TlsConnector {
     ///
     /// # Errors
     /// When the handshake fails.
-    pub async fn connect(
-        &self,
+    pub fn connect<'a>(
+        &'a self,
         connection: Connection,
-        host: &str,
-    ) -> Result<Connection, TlsError> {
-        let without_zone = host.split('%').next().unwrap_or(host).to_owned();
-        let name = ServerName::try_from(without_zone);
-        let name = name.map_err(|_| TlsError::InvalidHost(host.to_owned()))?;
-        let addresses = (connection.peer, connection.local);
-        let handshake = self.current().await.connect(name, Socket::new(connection));
-        match verifier::with_rejection(handshake).await {
-            (Ok(stream), _) => Ok(stream::into_connection(stream.into(), addresses)),
-            (Err(_), Some(rejection)) => Err(TlsError::Certificate(rejection)),
-            (Err(error), None) => Err(error.into()),
-        }
+        host: &'a str,
+    ) -> BoxFuture<'a, Result<Connection, TlsError>> {
+        Box::pin(async move {
+            let without_zone = host.split('%').next().unwrap_or(host).to_owned();
+            let name = ServerName::try_from(without_zone);
+            let name = name.map_err(|_| TlsError::InvalidHost(host.to_owned()))?;
+            let addresses = (connection.peer, connection.local);
+            let handshake = self.current().await.connect(name, Socket::new(connection));
+            match verifier::with_rejection(handshake).await {
+                (Ok(stream), _) => Ok(stream::into_connection(stream.into(), addresses)),
+                (Err(_), Some(rejection)) => Err(TlsError::Certificate(rejection)),
+                (Err(error), None) => Err(error.into()),
+            }
+        })
     }
 }
 
