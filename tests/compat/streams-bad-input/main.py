@@ -1,6 +1,7 @@
-"""Bad input for klamm-streams on a broker: main.py KLAMM SCRATCH TALLY [CASE]...
+"""Bad input for klamm-streams on a broker: main.py KLAMM SCRATCH CHECKER [CASE]...
 
-TALLY is the program of tally.rs. Each case runs with both guarantees, as an application of its own.
+CHECKER is the example `checker` of klamm-streams, which contains tally.rs. Each case runs with both
+guarantees, as an application of its own.
 """
 
 import sys

@@ -105,7 +105,8 @@ class Tally(StreamsGroup):
 
     def launch(self, handler: str = "fail") -> Process:
         self.run_count += 1
-        return self.start(f"run{self.run_count}", [self.program, self.id, handler], "tally")
+        command = [self.program, "tally", self.id, handler]
+        return self.start(f"run{self.run_count}", command, "tally")
 
 
 def expect(what, found, expected):

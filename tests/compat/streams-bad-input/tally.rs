@@ -10,9 +10,8 @@ use std::iter::repeat_n;
 
 use klamm_streams::{BoxError, Config, Failure, Response, Streams};
 
-fn main() -> Result<(), BoxError> {
-    let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let [id, response, file] = &arguments[..] else {
+pub(crate) fn run(arguments: &[String]) -> Result<(), BoxError> {
+    let [id, response, file] = arguments else {
         return Err("usage: tally ID RESPONSE PROPERTIES".into());
     };
     let response = match response.as_str() {

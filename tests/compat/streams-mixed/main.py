@@ -1,13 +1,14 @@
 """Java and Rust instances in one group, with exactly-once:
 
-    main.py KLAMM SCRATCH PURCHASES migration
-    main.py KLAMM SCRATCH PURCHASES streams-group
-    main.py KLAMM SCRATCH PURCHASES streams-group-kafka
-    main.py KLAMM SCRATCH PURCHASES kills COUNT [SEED]
+    main.py KLAMM SCRATCH CHECKER migration
+    main.py KLAMM SCRATCH CHECKER streams-group
+    main.py KLAMM SCRATCH CHECKER streams-group-kafka
+    main.py KLAMM SCRATCH CHECKER kills COUNT [SEED]
 
-PURCHASES is the program of purchases.rs. The record cache is off, so every update is a result, and
-the results must be those of a model. The seed determines the kills and the keys of the input, but
-not the timing.
+CHECKER is the example `checker` of klamm-streams, which contains purchases.rs.
+
+The record cache is off, so every update is a result, and the results must be those of a model. The
+seed determines the kills and the keys of the input, but not the timing.
 """
 
 import random

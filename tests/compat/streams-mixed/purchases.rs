@@ -15,8 +15,8 @@ const WINDOW: Duration = Duration::from_secs(1);
 /// No record is late, even after a failure, so the results depend on the input alone.
 const GRACE: Duration = Duration::from_hours(24);
 
-fn main() -> Result<(), BoxError> {
-    let mut arguments = std::env::args().skip(1).peekable();
+pub(crate) fn run(arguments: impl Iterator<Item = String>) -> Result<(), BoxError> {
+    let mut arguments = arguments.peekable();
     let app = Streams::new("purchases");
     let views = app.stream("views");
     count_purchases(&views, &app.stream("payments"));

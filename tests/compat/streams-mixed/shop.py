@@ -29,7 +29,7 @@ class Shop(StreamsGroup):
 
     def __init__(self, cluster, folder, program, properties):
         super().__init__(cluster, folder, "purchases", INSTANCE | properties)
-        self.command = [program, *self.ARGUMENTS]
+        self.command = [program, "purchases", *self.ARGUMENTS]
         self.partitions = {(topic, index) for topic in self.INPUTS for index in range(PARTITIONS)}
         self.customers = None
 

@@ -3,15 +3,12 @@
 //! A request on standard input is a case and its recording. The response is the first difference,
 //! or nothing. An empty line ends each of the three.
 
-#[path = "../../../crates/streams/tests/streams"]
-mod shared {
-    pub(crate) mod java;
-}
-
 use std::io::{self, Write};
 use std::panic;
 
-fn main() -> io::Result<()> {
+use crate::shared;
+
+pub(crate) fn run() -> io::Result<()> {
     // The message of a panic goes into the response instead.
     panic::set_hook(Box::new(|_| {}));
     let mut output = io::stdout().lock();

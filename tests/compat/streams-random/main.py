@@ -50,13 +50,13 @@ class Drivers:
 
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
-    parser.add_argument("checker", help="the example topology_checker of klamm-streams")
+    parser.add_argument("checker", help="the example checker of klamm-streams")
     parser.add_argument("--count", type=int, default=1, help="the number of topologies to compare")
     parser.add_argument("--seed", type=int, default=random.getrandbits(40), help="the first seed")
     parser.add_argument("--unversioned", action="store_true", help="skip topologies with a versioned store")
     options = parser.parse_args()
     print(f"{options.count} topologies from seed {options.seed}", flush=True)
-    drivers = Drivers(Server(str(RECORDER), "--serve"), Server(options.checker))
+    drivers = Drivers(Server(str(RECORDER), "--serve"), Server(options.checker, "topologies"))
     with drivers.java.process, drivers.rust.process:
         seed = options.seed
         while seed < options.seed + options.count + drivers.rejected_count:

@@ -6,10 +6,7 @@
 //! Invariant: the operators are added in Java's order, because their order determines the names of
 //! stores and internal topics.
 
-#![allow(clippy::print_stderr, reason = "the exit message is not part of the log")]
-
 use std::io;
-use std::process::ExitCode;
 use std::time::Duration;
 
 use klamm_streams::testing::assert_same_topology;
@@ -25,15 +22,7 @@ const END: i32 = i32::MAX;
 const SECOND: Duration = Duration::from_secs(1);
 const HOUR: Duration = Duration::from_secs(3600);
 
-fn main() -> ExitCode {
-    if let Err(error) = run(&std::env::args().nth(1).unwrap_or_default()) {
-        eprintln!("smoke_client: {error}");
-        return ExitCode::FAILURE;
-    }
-    ExitCode::SUCCESS
-}
-
-fn run(argument: &str) -> Result<(), BoxError> {
+pub(crate) fn run(argument: &str) -> Result<(), BoxError> {
     let app = statistics();
     if argument == "compare" {
         assert_same_topology(&app, &io::read_to_string(io::stdin())?);

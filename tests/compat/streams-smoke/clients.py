@@ -21,7 +21,7 @@ class Clients(StreamsGroup):
         for topic in topics:
             self.cluster.create_topic(topic, PARTITIONS)
         for number in (1, 2):
-            self.start(f"rust{number}", [program])
+            self.start(f"rust{number}", [program, "smoke-client"])
             self.start_java(f"java{number}", "Smoke", "client")
         self.until("the clients form a group", self.members)
 

@@ -1,8 +1,8 @@
-"""The smoke test of Kafka Streams in a mixed group: main.py KLAMM SCRATCH CLIENT [VARIANT]...
+"""The smoke test of Kafka Streams in a mixed group: main.py KLAMM SCRATCH CHECKER [VARIANT]...
 
-CLIENT is the program of client.rs. Apache Kafka's driver writes the input and verifies the results,
-while two Java and two Rust clients are killed and restarted in turn. In a streams group, so are three
-nodes.
+CHECKER is the example `checker` of klamm-streams, which contains client.rs. Apache Kafka's driver
+writes the input and verifies the results, while two Java and two Rust clients are killed and
+restarted in turn. In a streams group, so are three nodes.
 """
 
 import itertools
@@ -79,7 +79,7 @@ def verdict(driver, guarantee):
 def main():
     klamm, scratch, program = sys.argv[1], Path(sys.argv[2]).resolve(), sys.argv[3]
     java_streams.build()
-    java_streams.compare_topologies(["Smoke"], [program])
+    java_streams.compare_topologies(["Smoke"], [program, "smoke-client"])
     topics = java_streams.printed_by("Smoke", "topics").split()
     for variant in sys.argv[4:] or VARIANTS:
         folder = scratch / variant

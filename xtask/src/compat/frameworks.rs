@@ -33,32 +33,32 @@ pub(super) fn streams_long(root: &Path) -> Result<()> {
 
 /// Kafka's smoke test of Streams, with Java and Rust clients in one group.
 pub(super) fn streams_smoke(root: &Path) -> Result<()> {
-    check_example(root, "streams-smoke", "smoke_client", &[])
+    check_example(root, "streams-smoke", "checker", &[])
 }
 
 /// An application moves from two Java instances to a Rust instance, and one Java instance returns.
 pub(super) fn streams_migration(root: &Path) -> Result<()> {
-    check_example(root, "streams-mixed", "purchases", &["migration"])
+    check_example(root, "streams-mixed", "checker", &["migration"])
 }
 
 /// Java and Rust instances in a streams group, and the tools for it.
 pub(super) fn streams_group(root: &Path) -> Result<()> {
-    check_example(root, "streams-mixed", "purchases", &["streams-group"])
+    check_example(root, "streams-mixed", "checker", &["streams-group"])
 }
 
 /// A streams group whose node changes from Apache Kafka to Klamm and back.
 pub(super) fn streams_group_on_kafka(root: &Path) -> Result<()> {
-    check_example(root, "streams-mixed", "purchases", &["streams-group-kafka"])
+    check_example(root, "streams-mixed", "checker", &["streams-group-kafka"])
 }
 
 /// Kills of Java instances, Rust instances and brokers, with exactly-once.
 pub(super) fn streams_kills(root: &Path) -> Result<()> {
-    check_example(root, "streams-mixed", "purchases", &["kills", "36"])
+    check_example(root, "streams-mixed", "checker", &["kills", "36"])
 }
 
 /// Invalid records, topics, permissions and state directories for `klamm-streams`.
 pub(super) fn streams_bad_input(root: &Path) -> Result<()> {
-    check_example(root, "streams-bad-input", "tally", &[])
+    check_example(root, "streams-bad-input", "checker", &[])
 }
 
 /// Runs `streams` or `connect` on a cluster where it has only the ACLs that it needs.
