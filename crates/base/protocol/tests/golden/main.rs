@@ -4,6 +4,7 @@
 #![expect(clippy::disallowed_methods, reason = "golden bytes are in files")]
 
 mod batches;
+mod bodies;
 mod dispatch;
 mod fixture;
 
