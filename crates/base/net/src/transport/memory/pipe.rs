@@ -106,10 +106,8 @@ impl State {
     fn push(&mut self, bytes: &[u8], delay: Duration) {
         self.last_arrival = self.last_arrival.max(Instant::now() + delay);
         self.size += bytes.len();
-        self.segments.push_back(Segment {
-            arrival: self.last_arrival,
-            bytes: bytes.iter().copied().collect(),
-        });
+        self.segments
+            .push_back(Segment { arrival: self.last_arrival, bytes: bytes.to_vec().into() });
         self.wake_reader();
     }
 

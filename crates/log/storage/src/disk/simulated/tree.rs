@@ -164,10 +164,16 @@ impl Tree {
             }
         }
         self.unsynced = left.into_iter().rev().collect();
+        let mut released = Vec::new();
         for change in durable.into_iter().rev() {
+            released.extend(change.0.iter().flat_map(|(slot, node)| [Some(slot.directory), *node]));
+            released.extend(change.slots().map(|slot| self.durable_entry(slot)));
             self.make_durable(change);
         }
-        self.sweep();
+        // A sweep visits every node, so skip it if each node that lost a reference has a name.
+        if released.into_iter().flatten().any(|node| self.path(node).is_none()) {
+            self.sweep();
+        }
         Ok(())
     }
 
@@ -355,6 +361,11 @@ impl Tree {
     fn entry(&self, slot: &Slot) -> Option<NodeId> {
         let directory = self.directory(slot.directory).ok()?;
         directory.current.get(&slot.name).copied()
+    }
+
+    fn durable_entry(&self, slot: &Slot) -> Option<NodeId> {
+        let directory = self.directory(slot.directory).ok()?;
+        directory.durable.get(&slot.name).copied()
     }
 
     /// A node with all directories it is in.

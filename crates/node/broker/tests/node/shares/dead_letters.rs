@@ -125,14 +125,23 @@ async fn records_are_archived_and_counted_if_the_topic_cannot_take_dead_letters(
         );
         let findings = broker(&cluster.brokers[cluster.leader()]).environment.findings.clone();
         assert_eq!(findings.current()[0].check, "dead-letters-dropped");
-        pass(500 * SECOND).await;
-        produce(&cluster, 1).await;
-        assert_eq!(worker.fetch(1).await, [(4, 4, 1)]);
-        assert_eq!(worker.acknowledge(&[(4, 4, REJECT)]).await, ErrorCode::NONE);
-        pass(590 * SECOND).await;
-        assert_eq!(findings.current().len(), 1, "the second drop is recent");
-        pass(20 * SECOND).await;
-        assert_eq!(findings.current(), []);
         cluster.stop().await;
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_finding_about_dropped_dead_letters_ends_ten_minutes_after_the_last_drop() {
+    let (cluster, mut worker) = start_queue("unprefixed").await;
+    let findings = broker(&cluster.brokers[cluster.leader()]).environment.findings.clone();
+    assert_eq!(worker.acknowledge(&[(0, 3, REJECT)]).await, ErrorCode::NONE);
+    pass(500 * SECOND).await;
+    assert_eq!(findings.current().len(), 1, "the first drop is recent");
+    produce(&cluster, 1).await;
+    assert_eq!(worker.fetch(1).await, [(4, 4, 1)]);
+    assert_eq!(worker.acknowledge(&[(4, 4, REJECT)]).await, ErrorCode::NONE);
+    pass(590 * SECOND).await;
+    assert_eq!(findings.current().len(), 1, "the second drop is recent");
+    pass(20 * SECOND).await;
+    assert_eq!(findings.current(), []);
+    cluster.stop().await;
 }
