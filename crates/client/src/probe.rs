@@ -8,6 +8,7 @@
 
 use std::time::Duration;
 
+use net::SpawnInSet;
 use net::transport::Address;
 use protocol::api_key::{ApiKey, Request};
 use protocol::generated::MetadataRequest;
@@ -124,7 +125,7 @@ impl Probe {
         let mut attempts = JoinSet::new();
         for address in addresses {
             let probe = self.clone();
-            attempts.spawn(async move { probe.responds(&address).await.then_some(address) });
+            attempts.spawn_boxed(async move { probe.responds(&address).await.then_some(address) });
         }
         while let Some(attempt) = attempts.join_next().await {
             if let Ok(Some(address)) = attempt {

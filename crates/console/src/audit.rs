@@ -22,7 +22,7 @@ pub(crate) async fn logged<T: Send + 'static>(
     let number = NEXT_NUMBER.fetch_add(1, Ordering::Relaxed);
     let user = caller.user.as_ref().map_or("the token holder".to_owned(), |it| format!("{it:?}"));
     info!("change {number} by {user} from {}: {description:?}", caller.peer);
-    let task = tokio::spawn(async move {
+    let task = net::spawn(async move {
         let result = change.await;
         match &result {
             Ok(_) => info!("change {number} succeeded"),

@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex};
 use axum::http::StatusCode;
 use client::{Address, Cluster, ClusterBuilder, ErrorKind, SaslMechanism};
 use inspection::SILENCE;
+use net::SpawnInSet;
 use security::sasl::Mechanism;
 use security::sasl::oauth::TOKEN_URL;
 use security::{Secret, SecurityProtocol};
@@ -64,9 +65,9 @@ impl Identity {
         let monitor = Monitor::new(clients.clone(), for_poller()?);
         let (groups, timeline) = (Arc::new(Groups::new(&clients, &monitor)), Arc::default());
         let mut tasks = JoinSet::new();
-        tasks.spawn(monitor.clone().run(for_poller()?));
-        tasks.spawn(Arc::clone(&groups).run(for_poller()?));
-        tasks.spawn(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster));
+        tasks.spawn_boxed(monitor.clone().run(for_poller()?));
+        tasks.spawn_boxed(Arc::clone(&groups).run(for_poller()?));
+        tasks.spawn_boxed(timeline::record(Arc::clone(&timeline), monitor.clone(), cluster));
         Ok(Self { user, clients, monitor, groups, timeline, _tasks: tasks })
     }
 

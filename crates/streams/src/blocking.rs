@@ -30,7 +30,7 @@ impl Blocking {
     ) -> JoinHandle<Result<T>> {
         let Self::Inline(delay) = self else { return spawn_blocking(|| catch_panic(job)) };
         let delay = delay();
-        tokio::spawn(async move {
+        net::spawn(async move {
             sleep(delay).await;
             catch_panic(job)
         })

@@ -110,7 +110,7 @@ mod tests {
         let (served, mut order) = mpsc::channel(8);
         for (name, bytes) in [("big", 90), ("small", 10), ("late", 1)] {
             let (budget, served) = (budget.clone(), served.clone());
-            tokio::spawn(async move {
+            crate::spawn(async move {
                 let allotment = budget.begin(bytes).await;
                 served.send((name, allotment)).await.unwrap();
             });

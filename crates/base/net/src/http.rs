@@ -239,7 +239,7 @@ impl Client {
         };
         let (expires_at, idle) = (Instant::now() + idle_timeout, Arc::downgrade(&self.idle));
         lock(&self.idle).push(Idle { origin, session, expires_at });
-        tokio::spawn(async move {
+        crate::spawn(async move {
             sleep_until(expires_at).await;
             if let Some(idle) = idle.upgrade() {
                 lock(&idle).retain(|it| it.expires_at > expires_at);

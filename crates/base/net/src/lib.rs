@@ -34,6 +34,7 @@ pub mod request_connection;
 pub mod request_context;
 pub mod server;
 pub mod sharded;
+mod task;
 pub mod timers;
 pub mod timing_wheel;
 pub mod tls;
@@ -44,6 +45,7 @@ use std::pin::Pin;
 
 pub use address_attempts::next_result;
 pub use nonce::nonce;
+pub use task::{SpawnInSet, SpawnOnRuntime, spawn};
 
 /// A boxed future, for methods of trait objects.
 pub type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;

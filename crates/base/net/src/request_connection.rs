@@ -187,7 +187,7 @@ impl RequestConnection {
         let bytes_max = options.response_bytes_max;
         let (address, progress) = (address.clone(), Arc::new(Notify::new()));
         let running = run(connection, address, queue, bytes_max, failure.clone(), progress.clone());
-        let task = tokio::spawn(running);
+        let task = crate::spawn(running);
         Self {
             client_id: options.client_id.clone(),
             timers: timers.clone(),

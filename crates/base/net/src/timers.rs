@@ -87,7 +87,7 @@ impl Owner {
             state: Mutex::new(State { wheel: TimingWheel::new(0), driver_wakes_ms: 0 }),
             sooner: Notify::new(),
         });
-        let driver = tokio::spawn(drive(Arc::clone(&wheel))).abort_handle();
+        let driver = crate::spawn(drive(Arc::clone(&wheel))).abort_handle();
         Arc::new(Self { wheel, driver })
     }
 }

@@ -71,7 +71,7 @@ mod tests {
             let polled = Pin::new(&mut future).poll(&mut Context::from_waker(Waker::noop()));
             assert!(polled.is_pending());
         }
-        tokio::spawn(async { sender.send(()) });
+        crate::spawn(async { sender.send(()) });
         assert_eq!(future.await, 2);
     }
 }

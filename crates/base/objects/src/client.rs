@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
+use net::SpawnOnRuntime;
 use net::clock::wall_ms;
 use object_store::path::Path;
 use object_store::{GetOptions, ObjectStoreExt, PutPayload, WriteMultipart};
@@ -66,7 +67,7 @@ fn runtime() -> Handle {
 fn run<T: Send + 'static>(
     request: impl Future<Output = Result<T, StoreError>> + Send + 'static,
 ) -> StoreFuture<'static, T> {
-    let task = AbortOnDropHandle::new(runtime().spawn(request));
+    let task = AbortOnDropHandle::new(runtime().spawn_boxed(request));
     Box::pin(async { task.await.map_err(failed)? })
 }
 
@@ -78,7 +79,7 @@ impl Store for Client {
 
     fn create(&self, key: String) -> Box<dyn Upload> {
         let (shared, (sender, receiver)) = (Arc::clone(&self.0), mpsc::channel(1));
-        let task = runtime().spawn(async move { shared.upload(&key, receiver).await });
+        let task = runtime().spawn_boxed(async move { shared.upload(&key, receiver).await });
         Box::new(Streaming { sender, task: Some(task) })
     }
 

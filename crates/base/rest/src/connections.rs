@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use net::transport::Connection;
 use tokio::sync::watch;
 use tokio::task::{AbortHandle, JoinSet};
@@ -75,7 +76,7 @@ impl Connections {
         let address = connection.peer.ip().to_canonical();
         let usage = Usage { busy_count: 0, used_at: Instant::now() };
         let activity = Activity(watch::Sender::new(usage));
-        let task = self.tasks.spawn(serve(connection, activity.clone()));
+        let task = self.tasks.spawn_boxed(serve(connection, activity.clone()));
         self.open.push(Open { address, activity, task });
     }
 

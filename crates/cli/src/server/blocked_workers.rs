@@ -10,6 +10,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnOnRuntime;
 use net::server::release_wakeups;
 use storage::disk::RealDisk;
 use tokio::runtime::Handle;
@@ -22,11 +23,11 @@ pub(super) fn guard(disk: Arc<RealDisk>, log_dir_count: usize, data: Handle, con
         return disk.limit_inline_operations(0, release_wakeups);
     }
     disk.limit_inline_operations(data.metrics().num_workers() - 1, release_wakeups);
-    control.spawn(async move {
+    control.spawn_boxed(async move {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             if disk.has_inline_operations() {
-                data.spawn(async {});
+                data.spawn_boxed(async {});
             }
         }
     });
@@ -78,14 +79,14 @@ mod tests {
             let count = Handle::current().metrics().num_workers();
             let together = Arc::new(std::sync::Barrier::new(count + 1));
             for (together, hang) in (0..count).map(|_| (Arc::clone(&together), hang())) {
-                tokio::spawn(async move {
+                net::spawn(async move {
                     together.wait();
                     hang.await;
                 });
             }
             tokio::task::spawn_blocking(move || {
                 together.wait();
-                tokio::spawn(async move { done.send(()) })
+                net::spawn(async move { done.send(()) })
             });
         });
     }
@@ -94,8 +95,8 @@ mod tests {
     fn a_task_runs_although_the_task_that_woke_it_hangs() {
         with_hanging_disk(2, |hang, done| {
             let hang = hang();
-            tokio::spawn(async move {
-                tokio::spawn(async move { done.send(()) });
+            net::spawn(async move {
+                net::spawn(async move { done.send(()) });
                 hang.await;
             });
         });

@@ -136,7 +136,7 @@ impl Validator {
             };
             let (registry, is_failing) = (self.registry.clone(), Arc::clone(&self.is_failing));
             let (sender, resolved) = oneshot::channel();
-            tokio::spawn(async move {
+            net::spawn(async move {
                 let mut resolving = pin!(registry.resolve(missing));
                 let result = match timeout(SLOW_LOOKUP, &mut resolving).await {
                     Ok(result) => result,

@@ -157,7 +157,7 @@ async fn a_request_that_waits_for_the_controller_delays_no_other() {
     });
     let admin = admin.await;
     let waiting = admin.clone();
-    let mut waiting = tokio::spawn(async move { waiting.create_topics(&new_topics(["a"])).await });
+    let mut waiting = net::spawn(async move { waiting.create_topics(&new_topics(["a"])).await });
     assert!(tokio::time::timeout(Duration::from_secs(1), &mut waiting).await.is_err());
     assert_eq!(kinds(admin.describe_log_dirs(&[1], None).await), [None]);
     assert!(!waiting.is_finished());
@@ -386,7 +386,7 @@ async fn a_rejected_abort_names_its_transaction() {
 #[tokio::test(start_paused = true)]
 async fn every_call_can_be_spawned_and_ends_when_the_broker_is_silent() {
     let admin = admin(|_| Reaction::Ignore).await;
-    let calls = tokio::spawn(async move {
+    let calls = net::spawn(async move {
         let (names, partition) = (["a".to_owned()], TopicPartition::new("a", 0));
         let (partitions, topic) = ([partition.clone()], ConfigResource::topic("a"));
         let quotas = [(ClientQuotaEntity::default(), Vec::new())].into();

@@ -142,7 +142,7 @@ impl Cluster {
         let result = {
             let mut queue = lock(&self.0.refreshes);
             if !std::mem::replace(&mut queue.is_running, true) {
-                tokio::spawn(self.clone().run_refreshes());
+                net::spawn(self.clone().run_refreshes());
             }
             let refresh = queue.waiting_for(scope);
             refresh.topics.extend(topics.iter().map(|name| (*name).to_owned()));

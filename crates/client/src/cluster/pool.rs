@@ -121,7 +121,7 @@ impl Pool {
         let attempt = Attempt::default();
         let result = Arc::clone(&attempt);
         let connecting = Arc::clone(dialer).connect(Arc::clone(&peer), address.clone());
-        let task = tokio::spawn(async move { drop(result.set(connecting.await)) }).abort_handle();
+        let task = net::spawn(async move { drop(result.set(connecting.await)) }).abort_handle();
         let slot = Slot { peer, attempt: Arc::clone(&attempt), task, started_at: Instant::now() };
         slots.insert(address.clone(), slot);
         attempt
@@ -192,7 +192,7 @@ impl Dialer {
         drop(state);
         let connection = Connection::new(open, address, self.request_timeout);
         let closed = connection.close_when_idle(self.idle_timeout);
-        tokio::spawn(async move {
+        net::spawn(async move {
             closed.await;
             let metrics = &mut lock(&self.state).metrics;
             metrics.connections_closed += 1;

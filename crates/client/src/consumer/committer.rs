@@ -77,7 +77,7 @@ impl Committer {
         });
         let (queue, mut queued) = mpsc::unbounded_channel::<Commit>();
         let of_task = Arc::clone(&shared);
-        tokio::spawn(async move {
+        net::spawn(async move {
             while let Some(commit) = queued.recv().await {
                 of_task.run(commit).await;
             }

@@ -8,6 +8,7 @@ use std::task::Context;
 use std::time::Duration;
 
 use java::linear::{self, Regex};
+use net::SpawnInSet;
 use protocol::Collect;
 use tokio::task::JoinSet;
 use tokio::time::sleep;
@@ -55,7 +56,7 @@ impl TopicPattern {
     fn list_after(&mut self, delay: Duration) {
         let (cluster, matches) = (self.cluster.clone(), Arc::clone(&self.matches));
         let includes_internal = self.includes_internal;
-        self.listing.spawn(async move {
+        self.listing.spawn_boxed(async move {
             sleep(delay).await;
             let metadata = loop {
                 match cluster.refresh_all().await {

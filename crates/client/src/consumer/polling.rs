@@ -10,6 +10,7 @@ use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
 use futures_core::Stream;
+use net::SpawnInSet;
 use tokio::task::{JoinSet, coop};
 use tokio::time::Instant;
 
@@ -127,8 +128,9 @@ impl Consumer {
             match self.group.as_ref().filter(|_| !partitions.is_empty()) {
                 Some(group) => {
                     let committer = group.committer.clone();
-                    self.initializing
-                        .spawn(async move { committer.committed_with_ids(&partitions).await });
+                    self.initializing.spawn_boxed(async move {
+                        committer.committed_with_ids(&partitions).await
+                    });
                 }
                 None => self.reader.positions.initialize(&Offsets::new(), &TopicIds::new()),
             }

@@ -155,7 +155,7 @@ impl Session {
             events,
             _ended: has_ended,
         };
-        tokio::spawn(member(context, stopped));
+        net::spawn(member(context, stopped));
         (session, Events { receiver, unacknowledged: None })
     }
 

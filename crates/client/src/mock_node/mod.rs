@@ -129,9 +129,9 @@ impl MockCluster {
         self.set_listed(id, true);
         let react: Arc<Mutex<React>> = Arc::new(Mutex::new(react));
         let mock = self.clone();
-        tokio::spawn(async move {
+        net::spawn(async move {
             while let Ok(connection) = acceptor.accept().await {
-                tokio::spawn(mock.clone().serve(connection, Arc::clone(&react)));
+                net::spawn(mock.clone().serve(connection, Arc::clone(&react)));
             }
         });
     }

@@ -171,8 +171,8 @@ mod tests {
     #[tokio::test]
     async fn the_halves_of_a_split_batch_complete_separately() {
         let completion = Arc::<Completion>::default();
-        let first = tokio::spawn(Delivery::new(&completion, slot(0)));
-        let last = tokio::spawn(Delivery::new(&completion, slot(2)));
+        let first = net::spawn(Delivery::new(&completion, slot(0)));
+        let last = net::spawn(Delivery::new(&completion, slot(2)));
         tokio::task::yield_now().await;
         completion.complete(0..1, &Ok(Acknowledgement::UNKNOWN));
         let expected =

@@ -118,7 +118,7 @@ impl Producer {
         let shared = Arc::new(Shared::new(cluster, settings));
         let measured = Arc::clone(&shared);
         let telemetry = Telemetry::start(cluster, properties, move || measured.metrics().list())?;
-        let sender = tokio::spawn(Sender::new(Arc::clone(&shared)).run()).abort_handle();
+        let sender = net::spawn(Sender::new(Arc::clone(&shared)).run()).abort_handle();
         Ok(Self { shared, tasks: Arc::new(Tasks { sender, telemetry: Mutex::new(telemetry) }) })
     }
 

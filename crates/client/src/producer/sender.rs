@@ -12,6 +12,7 @@ use std::pin::pin;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::compression::Compressor;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep_until};
@@ -148,19 +149,20 @@ impl Sender {
         }
         if let Some(request) = due.coordinator_request {
             let mut coordinators = self.coordinators.take().expect("one request is in flight");
-            self.tasks.spawn(async move {
+            self.tasks.spawn_boxed(async move {
                 let response = coordinators.send(&request).await;
                 Done::Coordinator(coordinators, response)
             });
         }
         if due.wants_producer_id {
             let cluster = shared.cluster.clone();
-            self.tasks
-                .spawn(async move { Done::ProducerId(idempotent_producer_id(&cluster).await) });
+            self.tasks.spawn_boxed(async move {
+                Done::ProducerId(idempotent_producer_id(&cluster).await)
+            });
         }
         for (node, failure_count) in self.nodes.take_wanted() {
             let (cluster, purpose) = (shared.cluster.clone(), self.purpose.clone());
-            self.tasks.spawn(async move {
+            self.tasks.spawn_boxed(async move {
                 Done::Connection(node, connect(&cluster, purpose, node, failure_count).await)
             });
         }
@@ -189,7 +191,7 @@ impl Sender {
         self.refresh_at = None;
         let (cluster, topics) = (self.shared.cluster.clone(), mem::take(&mut self.stale_topics));
         let shrunk = mem::take(&mut self.shrunk_topics);
-        self.tasks.spawn(async move {
+        self.tasks.spawn_boxed(async move {
             let names: Vec<_> = topics.iter().map(String::as_str).collect();
             let _ = cluster.refresh_creating(&names).await;
             let names: Vec<_> = shrunk.iter().map(String::as_str).collect();

@@ -309,7 +309,7 @@ async fn a_record_that_is_not_queued_prevents_the_commit() {
 async fn closing_aborts_the_open_transaction() {
     let (producer, ends) = in_transaction(0).await;
     let unsent = producer.send(record(2)).await.unwrap();
-    tokio::spawn(async move { producer.close().await }).await.unwrap();
+    net::spawn(async move { producer.close().await }).await.unwrap();
     assert!(unsent.await.unwrap_err().is_abortable());
     assert_eq!(*ends.lock().unwrap(), [false]);
 }

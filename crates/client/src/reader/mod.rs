@@ -24,6 +24,7 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::compression::Decompressor;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, Sleep, sleep};
@@ -167,13 +168,13 @@ impl Reader {
         let count_before = self.in_flight.len();
         if let Some(expected) = self.positions.topics_request(now) {
             let (sender, creates_topics) = (Arc::clone(&self.sender), self.creates_topics);
-            self.in_flight.spawn(async move {
+            self.in_flight.spawn_boxed(async move {
                 Completed::Topics(sender.topics(expected, creates_topics).await)
             });
         }
         for request in self.positions.requests(now) {
             let sender = Arc::clone(&self.sender);
-            self.in_flight.spawn(async move {
+            self.in_flight.spawn_boxed(async move {
                 let response = sender.send(&request).await;
                 Completed::Request { request, response, latency: now.elapsed() }
             });

@@ -10,6 +10,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::ErrorCode;
 use protocol::generated::ShareGroupHeartbeatRequest;
 use protocol::sync::lock;
@@ -58,7 +59,7 @@ pub(super) fn spawn(shared: Arc<Shared>, stopped: Signal) -> JoinHandle<()> {
     };
     let mut router =
         Router { shared, assignment, leaders: BTreeMap::new(), fetchers: JoinSet::new() };
-    tokio::spawn(async move {
+    net::spawn(async move {
         tokio::select! {
             biased;
             () = member.run(stopped) => {}
@@ -180,7 +181,7 @@ impl Router {
         for &node in routes.keys() {
             self.leaders.entry(node).or_insert_with(|| {
                 let leader = Arc::default();
-                self.fetchers.spawn(Fetcher::new(&self.shared, &leader, node).run());
+                self.fetchers.spawn_boxed(Fetcher::new(&self.shared, &leader, node).run());
                 leader
             });
         }

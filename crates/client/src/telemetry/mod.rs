@@ -71,7 +71,7 @@ impl Telemetry {
             totals: BTreeMap::new(),
         };
         let (stop, stopped) = oneshot::channel();
-        let task = tokio::spawn(reporter.run(stopped));
+        let task = net::spawn(reporter.run(stopped));
         Ok(Some(Self { stop, task }))
     }
 

@@ -78,7 +78,7 @@ impl ConnectionSettings {
             async move { Ok(config.connect(tls).await?) }
         };
         let (client, driver) = self.connect_with(attempt).await?;
-        let driver = tokio::spawn(async {
+        let driver = net::spawn(async {
             if let Err(error) = driver.await.map_err(DatabaseError::from) {
                 tracing::info!("the connection to PostgreSQL has ended: {error}");
             }

@@ -81,7 +81,7 @@ impl Clients {
                 sleep(LIVENESS_INTERVAL).await;
                 let (probe, address) = (self.liveness.clone(), address.clone());
                 // A task of its own, because a cancelled request closes its connection.
-                let checked = tokio::spawn(async move {
+                let checked = net::spawn(async move {
                     let no_topics =
                         MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
                     probe.send(&address, &no_topics).await.err()

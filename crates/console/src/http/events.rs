@@ -30,7 +30,7 @@ where
     let (sender, mut receiver) = mpsc::channel(1);
     let sink = Sink(sender);
     let producing = produce(sink.clone());
-    tokio::spawn(async move {
+    net::spawn(async move {
         tokio::select! {
             biased;
             () = sink.0.closed() => Ok(()),

@@ -18,6 +18,7 @@ use hyper::service::Service as _;
 use hyper::{Request, Response};
 use hyper_util::service::TowerToHyperService;
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::http::{Body, boxed};
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use net::transport::{Acceptor, Address, Transport};
@@ -90,7 +91,7 @@ impl Server {
     pub async fn run(self) -> Infallible {
         // A task of its own, so that logins do not delay new connections.
         let (mut checks, app) = (JoinSet::new(), Arc::clone(&self.app));
-        checks.spawn(async move { app.sessions.check_periodically().await });
+        checks.spawn_boxed(async move { app.sessions.check_periodically().await });
         let server = rest::Server {
             service: Box::new(Routes(TowerToHyperService::new(self.router))),
             options: OPTIONS,

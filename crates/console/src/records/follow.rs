@@ -10,6 +10,7 @@ use std::time::Duration;
 
 use client::ErrorCode;
 use client::admin::OffsetSpec;
+use net::SpawnInSet;
 use protocol::Collect;
 use serde::Serialize;
 use tokio::task::JoinSet;
@@ -124,7 +125,7 @@ impl Follow {
             parts.rotate_left(first);
             self.fetching.extend(parts.iter().map(|part| part.partition));
             let (reader, mode) = (self.reader.clone(), self.mode);
-            self.tasks.spawn(async move {
+            self.tasks.spawn_boxed(async move {
                 sleep(FETCH_DELAY).await;
                 Event::Fetched(leader, reader.fetch(parts, mode).await)
             });
@@ -179,7 +180,7 @@ impl Follow {
         let unplaced = self.unplaced.iter().map(|id| (*id, self.tail.positions.get(id).copied()));
         let unplaced = unplaced.collect_map();
         let (mut reader, mode, started_ms) = (self.reader.clone(), self.mode, self.started_ms);
-        self.tasks.spawn(async move {
+        self.tasks.spawn_boxed(async move {
             sleep(REFRESH_INTERVAL).await;
             let refreshed = reader.refresh().await;
             let positions = place(&reader, unplaced, mode, started_ms).await;

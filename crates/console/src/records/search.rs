@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use net::SpawnInSet;
 use serde::Serialize;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, timeout_at};
@@ -58,7 +59,8 @@ impl Search {
         {
             if self.round.is_empty() {
                 let mut reader = self.reader.clone();
-                self.round.spawn(async move { (reader.read(parts, RETRY_TIMEOUT).await, reader) });
+                self.round
+                    .spawn_boxed(async move { (reader.read(parts, RETRY_TIMEOUT).await, reader) });
             }
             let Ok(Some(Ok((fetched, reader)))) = timeout_at(due, self.round.join_next()).await
             else {

@@ -18,6 +18,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::connector::Connector;
 use net::peer::{CurrentPeer, ExpectedNode, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
@@ -299,7 +300,7 @@ impl Fetcher {
             contact: Arc::clone(&self.contact),
         });
         let pause = self.options.pause(self.failure_count, PAUSE_MAX);
-        self.request.spawn(async move {
+        self.request.spawn_boxed(async move {
             if pause > Duration::ZERO {
                 timers.sleep(pause).await;
             }

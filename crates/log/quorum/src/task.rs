@@ -527,7 +527,7 @@ impl QuorumTask {
         }
         let replica = Arc::clone(&self.replica);
         let may_wait = self.may_wait_for_space();
-        self.flush = Some(tokio::spawn(async move {
+        self.flush = Some(net::spawn(async move {
             // What others are about to append shares the flush.
             yield_now().await;
             loop {

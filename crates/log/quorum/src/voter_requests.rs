@@ -13,6 +13,7 @@ use std::future::pending;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use net::peer::{CurrentPeer, PeerError};
 use net::transport::Address;
 use protocol::{ApiKey, ErrorCode};
@@ -113,7 +114,7 @@ impl VoterRequests {
         let pause = options.pause(way.failure_count, PAUSE_MAX);
         let (topic, endpoints) = (self.topic, Arc::clone(&self.endpoints));
         self.under_way.push((voter_id, request.clone()));
-        self.ends.spawn(async move {
+        self.ends.spawn_boxed(async move {
             if pause > Duration::ZERO {
                 options.connector.timers().sleep(pause).await;
             }

@@ -165,7 +165,7 @@ mod tests {
     #[tokio::test]
     async fn who_waits_for_an_offset_gets_the_image_that_reaches_it() {
         let cache = Arc::new(MetadataCache::default());
-        let waiting = tokio::spawn({
+        let waiting = net::spawn({
             let cache = Arc::clone(&cache);
             async move { cache.wait_until_applied(Offset(5)).await.end_offset }
         });

@@ -195,7 +195,7 @@ impl AutoTopicCreation {
         let all = Arc::clone(&self.under_way);
         let (controller, names) = (self.controller.clone(), UnderWay { names, all });
         let refusals = Arc::clone(&self.refusals);
-        tokio::spawn(async move {
+        net::spawn(async move {
             let created = create(&controller, context.as_ref(), &request, &refusals).await;
             if let Err(error_code) = created {
                 for name in &names.names {

@@ -15,6 +15,7 @@ use context::metadata_log::{CommittedMetadata, CommittedState};
 use metadata::controller::BrokerSession;
 use metadata::image::BrokerRegistration;
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::peer::{ExpectedNode, Peer, PeerError, PeerOptions};
 use net::request_connection::{RequestConnectionOptions, RequestError};
 use net::server::HANDSHAKE_TIMEOUT;
@@ -88,7 +89,7 @@ impl BrokerWatch {
             for (id, (session, endpoint)) in alive {
                 watched.entry(id).or_insert_with(|| {
                     let mut task = JoinSet::new();
-                    task.spawn(watch(self.probe(id, endpoint), session, self.dead.clone()));
+                    task.spawn_boxed(watch(self.probe(id, endpoint), session, self.dead.clone()));
                     // Dropping the set ends the task.
                     (session, task)
                 });
@@ -227,7 +228,7 @@ mod tests {
         let acceptor = environment.transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(plaintext(&environment, address), SESSION, dead));
+        net::spawn(watch(plaintext(&environment, address), SESSION, dead));
         let lasting = accept(acceptor.as_ref()).await;
         sleep(2 * BACKOFF.max).await;
         let died = Instant::now();
@@ -244,7 +245,7 @@ mod tests {
         let environment = environment(&Arc::new(SimulatedDisk::new(1)), StoppedClock(NOON_MS));
         let binding = environment.transport.bind(&Address::new("127.0.0.1", 0)).await.unwrap();
         let (dead, told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(plaintext(&environment, binding.local_address().into()), SESSION, dead));
+        net::spawn(watch(plaintext(&environment, binding.local_address().into()), SESSION, dead));
         sleep(4 * BACKOFF.initial).await;
         assert!(told.borrow().is_empty());
         let acceptor = binding.listen().unwrap();
@@ -257,7 +258,7 @@ mod tests {
         let acceptor = environment.transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let probe = Probe::Tcp(Arc::clone(&environment.transport), acceptor.local_address().into());
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(probe, SESSION, dead));
+        net::spawn(watch(probe, SESSION, dead));
         let (mut first, opened) = (acceptor.accept().await.unwrap(), Instant::now());
         assert_eq!(first.reader.read(&mut [0]).await.unwrap(), 0);
         assert!(opened.elapsed() < HANDSHAKE_TIMEOUT);
@@ -274,7 +275,7 @@ mod tests {
         let acceptor = transport.listen(&Address::new("127.0.0.1", 0)).await.unwrap();
         let address: Address = acceptor.local_address().into();
         let (dead, mut told) = watch::channel(DeadBrokers::new());
-        tokio::spawn(watch(plaintext(&environment, address.clone()), SESSION, dead));
+        net::spawn(watch(plaintext(&environment, address.clone()), SESSION, dead));
         drop(accept(acceptor.as_ref()).await);
         drop(acceptor);
         told.wait_for(|dead| !dead.is_empty()).await.unwrap();

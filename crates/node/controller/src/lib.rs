@@ -64,6 +64,7 @@ use context::quotas::Quotas;
 use context::telemetry::ControllerMetrics;
 use metadata::VersionedRecord;
 use metadata::controller::SessionRules;
+use net::{SpawnInSet, SpawnOnRuntime};
 use protocol::Uuid;
 use quorum::Quorum;
 use std::sync::Arc;
@@ -143,11 +144,11 @@ impl LocalController {
         let listener = &parts.config.listeners.inter_broker_name;
         let (watch, dead) = BrokerWatch::new(&parts.environment, settings, listener);
         let mut aside = JoinSet::new();
-        aside.spawn_on(watch.run(committed.clone()), &control);
+        aside.spawn_boxed_on(watch.run(committed.clone()), &control);
         let registering = registration::keep(settings.clone(), committed.clone(), channel.clone());
-        aside.spawn_on(registering, &control);
+        aside.spawn_boxed_on(registering, &control);
         let events = Events { calls, dead, stopped };
-        let task = control.spawn(run::run(parts, events, activity));
+        let task = control.spawn_boxed(run::run(parts, events, activity));
         Self { channel, is_active, stop, task, _aside: aside }
     }
 

@@ -82,7 +82,7 @@ impl Serving {
             deferred: VecDeque::new(),
             active,
             commits,
-            committing: tokio::spawn(committing),
+            committing: net::spawn(committing),
             clock,
             written_ms: now_ms,
             swept_ms: now_ms,

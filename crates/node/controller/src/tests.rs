@@ -225,7 +225,7 @@ async fn decisions_that_are_taken_together_share_a_flush() {
         .into_iter()
         .map(|name| {
             let channel = plane.channel();
-            tokio::spawn(async move { create(&channel, topic(&name, 1)).await })
+            net::spawn(async move { create(&channel, topic(&name, 1)).await })
         })
         .collect();
     for created in creating {
@@ -338,11 +338,11 @@ async fn a_lost_lead_answers_what_waits_for_a_commit_and_the_broker_asks_again()
     broker.become_ready().await.unwrap();
     disk.stall();
     let channel = plane.channel();
-    let of_broker = tokio::spawn({
+    let of_broker = net::spawn({
         let channel = channel.clone();
         async move { create(&channel, topic("s", 1)).await }
     });
-    let of_client = tokio::spawn(async move { create_for_client(&channel).await });
+    let of_client = net::spawn(async move { create_for_client(&channel).await });
     pass(Duration::from_secs(1)).await;
     plane.quorum().resign().await.unwrap();
     assert!(!of_broker.is_finished() && !of_client.is_finished());
@@ -406,7 +406,7 @@ async fn a_stop_answers_what_was_decided() {
     let plane = ControlPlane::start(&disk).await;
     let _broker = plane.running_broker().await;
     let channel = plane.channel();
-    let creating = tokio::spawn(async move { create(&channel, topic("t", 1)).await });
+    let creating = net::spawn(async move { create(&channel, topic("t", 1)).await });
     tokio::task::yield_now().await;
     plane.stop().await;
     assert_eq!(creating.await.unwrap(), ErrorCode::NONE);

@@ -6,6 +6,7 @@
 
 use super::channel::Call;
 use super::commits::refuse;
+use net::SpawnInSet;
 use protocol::ErrorCode;
 use protocol::ids::LeaderEpoch;
 use quorum::{ProbeError, Quorum};
@@ -35,7 +36,7 @@ impl VoterProbes {
         if self.0.len() >= PROBES_MAX {
             return refuse(call.answer, ErrorCode::REQUEST_TIMED_OUT);
         }
-        self.0.spawn(async move {
+        self.0.spawn_boxed(async move {
             let probed = quorum.probe_voter(&voter, epoch).await;
             if let Err(error) = &probed {
                 warn!("add controller {} to the voters: {error}", voter.key.id);

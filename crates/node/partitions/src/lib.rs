@@ -42,6 +42,7 @@ use std::collections::BTreeMap;
 use std::fmt;
 use std::sync::{Arc, Mutex, Weak};
 
+use net::SpawnOnRuntime;
 use protocol::ErrorCode;
 use replica::{LogIntegrity, OfflineReason};
 use storage::directories::{LogDirectories, LogDirectory, TopicIdPartition};
@@ -98,20 +99,20 @@ impl Partitions {
         let compaction = Compaction::new(&shared.parts.logs, *secret.as_bytes());
         Arc::new_cyclic(|partitions| {
             let deadlines = upkeep::deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
-            let mut tasks = vec![tokio::spawn(deadlines).abort_handle()];
+            let mut tasks = vec![net::spawn(deadlines).abort_handle()];
             for (index, directory) in shared.parts.logs.directories().iter().enumerate() {
                 let watch =
                     upkeep::stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));
-                tasks.push(shared.parts.environment.control.spawn(watch).abort_handle());
+                tasks.push(shared.parts.environment.control.spawn_boxed(watch).abort_handle());
                 let watch = watch_directory(Arc::clone(directory), Weak::clone(partitions));
-                tasks.push(tokio::spawn(watch).abort_handle());
+                tasks.push(net::spawn(watch).abort_handle());
                 let watch =
                     table::candidacy::watch_space(Arc::clone(directory), Weak::clone(partitions));
-                tasks.push(tokio::spawn(watch).abort_handle());
+                tasks.push(net::spawn(watch).abort_handle());
             }
             for queue in log_changes.queues() {
                 let work = Arc::clone(queue).work(Weak::clone(partitions));
-                tasks.push(tokio::spawn(work).abort_handle());
+                tasks.push(net::spawn(work).abort_handle());
             }
             Self {
                 shared,

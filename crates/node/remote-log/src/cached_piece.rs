@@ -14,6 +14,7 @@ use std::sync::{Arc, Mutex};
 use std::{fs, io};
 
 use net::BoxFuture;
+use net::SpawnOnRuntime;
 use net::file_slice::{FileSlice, FileSource};
 use protocol::ids::{LeaderEpoch, Offset};
 use quorum::slice_of;
@@ -229,7 +230,7 @@ impl Drop for FileName {
         // Otherwise the next start removes it.
         if let Ok(runtime) = Handle::try_current() {
             let (disk, path) = (Arc::clone(&self.0), std::mem::take(&mut self.1));
-            runtime.spawn(async move { disk.remove_file(&path).await });
+            runtime.spawn_boxed(async move { disk.remove_file(&path).await });
         }
     }
 }

@@ -10,6 +10,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
+use net::SpawnInSet;
 use protocol::ids::{LeaderEpoch, Offset};
 use storage::log::{SegmentUpload, UploadError};
 use tier::{Chunks, Limits, PartitionName, RemoteSegment, SegmentState};
@@ -48,7 +49,7 @@ impl RemoteLog {
             (Arc::clone(self), Arc::clone(partition), Arc::clone(tiered));
         let copy = async move { remote_log.copy(&partition, &tiered, epoch).await };
         let mut task = JoinSet::new();
-        task.spawn_on(copy, &self.parts.store.runtime());
+        task.spawn_boxed_on(copy, &self.parts.store.runtime());
         task.join_all().await.remove(0)
     }
 

@@ -8,6 +8,7 @@ use std::sync::{Arc, OnceLock};
 
 use exposition::Histogram;
 use futures_util::future::try_join_all;
+use net::SpawnOnRuntime;
 use protocol::Uuid;
 use protocol::ids::Offset;
 use storage::checkpoint::WholeFile;
@@ -79,7 +80,7 @@ impl RemoteLog {
             Lookup::Done(result) => Ok(result),
             Lookup::Pending(download) => Err(download),
             Lookup::Claimed(download) => {
-                tokio::spawn(Arc::clone(self).load_index(source.clone()));
+                net::spawn(Arc::clone(self).load_index(source.clone()));
                 Err(download)
             }
         }
@@ -100,7 +101,7 @@ impl RemoteLog {
             Lookup::Done(result) => Ok(result),
             Lookup::Pending(download) => Err(download),
             Lookup::Claimed(download) => {
-                self.parts.store.runtime().spawn(Arc::clone(self).load_piece(
+                self.parts.store.runtime().spawn_boxed(Arc::clone(self).load_piece(
                     source.clone(),
                     Arc::clone(index),
                     number,
@@ -125,7 +126,7 @@ impl RemoteLog {
         let Some(index) = indexes.peek(id) else {
             if indexes.claim(id, now_ms, loading_max, u64::MAX) {
                 let (remote_log, source) = (Arc::clone(self), source.clone());
-                tokio::spawn(async move {
+                net::spawn(async move {
                     Arc::clone(&remote_log).load_index(source.clone()).await;
                     if remote_log.downloads.indexes.peek(id).is_some() {
                         remote_log.read_ahead(&source, first, count);
@@ -142,7 +143,7 @@ impl RemoteLog {
                 loading_max,
                 weight_max.load(Ordering::Relaxed) / 3,
             ) {
-                self.parts.store.runtime().spawn(Arc::clone(self).load_piece(
+                self.parts.store.runtime().spawn_boxed(Arc::clone(self).load_piece(
                     source.clone(),
                     Arc::clone(&index),
                     number,

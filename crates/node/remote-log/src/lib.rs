@@ -47,6 +47,7 @@ use std::time::Duration;
 
 use config::{RemoteStoreConfig, TieringSettings};
 use net::BoxFuture;
+use net::SpawnInSet;
 use objects::{Store, StoreError, StoreFuture};
 use protocol::ErrorCode;
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
@@ -148,10 +149,10 @@ impl RemoteLog {
             .partitions
             .attach_tier(Arc::downgrade(&remote_log) as Weak<dyn RemoteTier>);
         let mut tasks = JoinSet::new();
-        tasks.spawn(Arc::clone(&remote_log).follow_metadata());
-        tasks.spawn(Arc::clone(&remote_log).run_upkeep());
-        tasks.spawn(Arc::clone(&remote_log).delete_orphans());
-        tasks.spawn(Arc::clone(&remote_log).watch_store());
+        tasks.spawn_boxed(Arc::clone(&remote_log).follow_metadata());
+        tasks.spawn_boxed(Arc::clone(&remote_log).run_upkeep());
+        tasks.spawn_boxed(Arc::clone(&remote_log).delete_orphans());
+        tasks.spawn_boxed(Arc::clone(&remote_log).watch_store());
         (remote_log, BackgroundTasks { end, tasks })
     }
 

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use metadata::image::{ConfigResource, TopicImage};
+use net::SpawnInSet;
 use protocol::ids::BrokerId;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use tokio::sync::watch;
@@ -42,7 +43,7 @@ pub fn report_missing_store(
         }
     };
     let ((end, mut ended), mut tasks) = (watch::channel(false), JoinSet::new());
-    tasks.spawn(async move {
+    tasks.spawn_boxed(async move {
         tokio::select! {
             biased;
             _ = ended.wait_for(|end| *end) => {}

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use protocol::{Collect, ErrorCode, Uuid};
@@ -102,7 +103,7 @@ impl RemoteLog {
             let tiered = self.tiered(&partition);
             if !tiered.is_busy.swap(true, Ordering::Relaxed) {
                 let remote_log = Arc::clone(self);
-                tasks.spawn(async move {
+                tasks.spawn_boxed(async move {
                     remote_log.maintain(&partition, &tiered).await;
                     tiered.is_busy.store(false, Ordering::Relaxed);
                 });

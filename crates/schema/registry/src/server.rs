@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::Cluster;
+use net::SpawnInSet;
 use net::tls::TlsAcceptor;
 use net::transport::{Acceptor, Address, Transport};
 use rest::{MetricsEndpoint, Server, ServerOptions, new_connections};
@@ -103,7 +104,7 @@ impl RegistryServer {
             server.stand_for_election(&cluster, config, Arc::clone(&registry))?;
         }
         let (watched, stopping) = (Arc::clone(&registry), server.stopping.clone());
-        server.tasks.spawn(async move {
+        server.tasks.spawn_boxed(async move {
             stopping.run_until_cancelled(watched.topic.watch()).await;
         });
         for Listener { acceptor, tls, address } in listeners {
@@ -119,7 +120,7 @@ impl RegistryServer {
                 access: Access::new(config, users.clone(), local_host),
             });
             let (tls, stopping) = (tls.map(|(tls, _)| tls), server.stopping.clone());
-            server.tasks.spawn(
+            server.tasks.spawn_boxed(
                 Server { service, options: OPTIONS, tls, stopping }
                     .run(acceptor, new_connections()),
             );
@@ -148,7 +149,7 @@ impl RegistryServer {
         let mut member = member
             .map_err(|error| StartError::new(format!("join group {}: {error}", config.group_id)))?;
         let stopping = self.stopping.clone();
-        self.tasks.spawn(async move {
+        self.tasks.spawn_boxed(async move {
             tokio::select! {
                 biased;
                 () = stopping.cancelled() => {}

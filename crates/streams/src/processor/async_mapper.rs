@@ -14,6 +14,7 @@ use std::sync::{Arc, LazyLock};
 use std::{io, thread};
 
 use bytes::Bytes;
+use net::SpawnOnRuntime;
 use tokio::runtime::{Builder, Handle};
 use tokio::task::JoinHandle;
 
@@ -118,7 +119,7 @@ where
         // The closure may create a timer before its future is polled.
         let _entered = runtime.enter();
         self.calls.push_back(PendingCall {
-            result: runtime.spawn((self.mapper)(&key, value)),
+            result: runtime.spawn_boxed((self.mapper)(&key, value)),
             record: Record { key, value: (), timestamp, headers },
             origin: graph.origin.clone(),
             input: graph.input.clone(),

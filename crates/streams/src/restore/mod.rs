@@ -83,7 +83,7 @@ impl Restorer {
         let (commands, received) = mpsc::unbounded_channel();
         let (publisher, progress) = watch::channel(Vec::new());
         let changelogs = plan.changelog_depths().into_keys().collect_set();
-        tokio::spawn(Worker::new(cluster, properties, changelogs, publisher)?.run(received));
+        net::spawn(Worker::new(cluster, properties, changelogs, publisher)?.run(received));
         let application_id = Arc::clone(&plan.topology.application_id);
         Ok(Self { application_id, blocking, commands, progress, next_id: Arc::default() })
     }

@@ -12,6 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use client::{Cluster, ErrorCode, Properties};
+use net::SpawnInSet;
 use protocol::Collect;
 use tokio::sync::{mpsc, watch};
 use tokio::task::JoinSet;
@@ -109,7 +110,8 @@ impl Worker {
                 && self.empty_changelogs.insert(topic.clone())
             {
                 let lister = self.lister.clone();
-                self.name_checks.spawn(async move { (topic, is_renamed, lister.topics().await) });
+                self.name_checks
+                    .spawn_boxed(async move { (topic, is_renamed, lister.topics().await) });
             }
         }
         let begun = async { job.begin(&listed?).await }.await;
@@ -223,7 +225,7 @@ fn list(
     backoff: Option<Duration>,
 ) -> Stage {
     let (lister, positions, sources) = (lister.clone(), job.positions(), job.sources.clone());
-    Stage::Listing(listings.spawn(async move {
+    Stage::Listing(listings.spawn_boxed(async move {
         if let Some(backoff) = backoff {
             sleep(backoff).await;
         }

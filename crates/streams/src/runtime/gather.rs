@@ -48,7 +48,7 @@ mod tests {
     async fn gathered_count(size: TransactionSize) -> usize {
         let (sender, mut queue) = mpsc::channel(16);
         for sender in vec![sender.clone(); 1000] {
-            tokio::spawn(async move { sender.send(1000).await });
+            net::spawn(async move { sender.send(1000).await });
         }
         let first = queue.recv().await.unwrap();
         gather(first, &mut queue, size, |bytes| *bytes).await.0.len()

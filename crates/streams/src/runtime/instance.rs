@@ -4,6 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{Admin, Cluster, Properties};
+use net::SpawnInSet;
 use security::log_line::OneLine;
 use tokio::signal::unix::{SignalKind, signal};
 use tokio::task::JoinSet;
@@ -147,7 +148,7 @@ impl Topology {
             settings,
             local_state,
         });
-        tokio::spawn(supervise(Arc::clone(&shared), shared.status.rebalancing()));
+        net::spawn(supervise(Arc::clone(&shared), shared.status.rebalancing()));
         Ok(Instance { shared })
     }
 }
@@ -262,7 +263,8 @@ async fn serve(
     let numbers = (0..).zip(&shared.plan.subtopologies).filter(|(_, it)| it.is_global);
     let numbers: Vec<i32> = numbers.map(|(number, _)| number).collect();
     for (number, store) in numbers.into_iter().zip(shared.local_state.global_stores.clone()) {
-        background.spawn(GlobalTask::bootstrap(Arc::clone(shared), number, store).await?.run());
+        background
+            .spawn_boxed(GlobalTask::bootstrap(Arc::clone(shared), number, store).await?.run());
     }
     let layout = shared.plan.layout();
     // The first subscription lists the topics that match a pattern.
@@ -271,12 +273,12 @@ async fn serve(
     }
     if !layout.subtopologies.is_empty() {
         for number in 1..=shared.settings.thread_count {
-            threads.spawn(Thread::new(shared, number)?.run());
+            threads.spawn_boxed(Thread::new(shared, number)?.run());
         }
     }
     drop(starting);
-    background.spawn(purge_periodically(Arc::clone(shared)));
-    background.spawn(clean_up_periodically(Arc::clone(shared)));
+    background.spawn_boxed(purge_periodically(Arc::clone(shared)));
+    background.spawn_boxed(clean_up_periodically(Arc::clone(shared)));
     let ended = tokio::select! {
         biased;
         Some(Err(panic)) = threads.join_next() => Err(panic),

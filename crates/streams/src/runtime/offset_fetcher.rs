@@ -30,7 +30,7 @@ pub(super) struct OffsetFetcher {
 impl OffsetFetcher {
     pub(super) fn start(group: Arc<GroupOffsets>) -> Self {
         let (requests, queue) = mpsc::unbounded_channel();
-        tokio::spawn(fetch_batches(Arc::clone(&group), queue));
+        net::spawn(fetch_batches(Arc::clone(&group), queue));
         Self { group, requests }
     }
 

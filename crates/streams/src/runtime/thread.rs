@@ -13,6 +13,7 @@ use std::time::Duration;
 
 use client::group::{GroupOffsets, MemberEvent};
 use client::{Consumer, GroupMetadata, TopicPartition};
+use net::SpawnInSet;
 use protocol::Collect;
 use protocol::sync::lock;
 use tokio::sync::{OwnedMutexGuard, mpsc, oneshot};
@@ -268,13 +269,13 @@ impl Thread {
         let writer =
             Writer::start(&self.shared, Arc::clone(&meters), id, offsets, membership).await?;
         let (writes, queue) = mpsc::channel(WRITE_QUEUE_LEN);
-        self.workers.spawn(writer.run(queue));
+        self.workers.spawn_boxed(writer.run(queue));
         let consumer = Consumer::new(cluster, &settings.consumer_properties())?;
         let (feeder, feeding) =
             Feeder::new(consumer, settings.buffered_records_max, Arc::clone(&meters));
-        self.workers.spawn(async { Ok(feeding.await?) });
+        self.workers.spawn_boxed(async { Ok(feeding.await?) });
         let (restart, mut causes) = mpsc::channel(1);
-        self.workers.spawn(async move {
+        self.workers.spawn_boxed(async move {
             causes.recv().await.map_or(Ok(()), |cause| Err(Fault::Recoverable(cause)))
         });
         let offsets = OffsetFetcher::start(group_offsets);
@@ -295,8 +296,8 @@ impl TaskHandle {
         F: Future<Output = Result<()>> + Send + 'static,
     {
         let (close, signal) = oneshot::channel();
-        let (running, status) = (tokio::spawn(run(signal)), Arc::clone(&shared.status));
-        let closed = tokio::spawn(async move {
+        let (running, status) = (net::spawn(run(signal)), Arc::clone(&shared.status));
+        let closed = net::spawn(async move {
             if let Err(error) = running.await.unwrap_or_else(|panic| Err(Error::processing(panic)))
             {
                 status.fail(error);

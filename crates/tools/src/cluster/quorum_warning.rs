@@ -40,7 +40,7 @@ pub(super) async fn check_once(cluster: &Cluster) {
 /// Starts the watch on the current runtime. Tools that finish within seconds never see it connect.
 pub(super) fn watch(servers: &str, properties: &Properties) {
     if !IS_WATCHED.swap(true, Ordering::Relaxed) {
-        tokio::spawn(check_periodically(servers.to_owned(), properties.clone()));
+        net::spawn(check_periodically(servers.to_owned(), properties.clone()));
     }
 }
 

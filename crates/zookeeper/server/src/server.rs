@@ -12,6 +12,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::timers::Timers;
 use protocol::ids::Offset;
 use quorum::{Quorum, QuorumError, QuorumTask};
@@ -203,17 +204,17 @@ impl ZooKeeper {
         let (applied, to_snapshot) = (watch::channel(Offset::ZERO), watch::channel(None));
         let free = watch::channel(u64::MAX);
         self.spawn(monitoring::watch_free_space(node.clone(), free.0));
-        self.tasks.spawn(applying::run(
+        self.tasks.spawn_boxed(applying::run(
             node.clone(),
             quorum.clone(),
             applied.0,
             to_snapshot.0,
             free.1,
         ));
-        self.tasks.spawn(leading::run(node.clone(), quorum.clone(), applied.1));
+        self.tasks.spawn_boxed(leading::run(node.clone(), quorum.clone(), applied.1));
         let forwarding = forwarding::run(node.clone(), quorum.clone());
         // A server that accepts sessions also votes, so that the next server may be stopped.
-        self.tasks.spawn(async move {
+        self.tasks.spawn_boxed(async move {
             has_caught_up.await.map_err(|_| QuorumError::Ended)?;
             Ok(forwarding.await)
         });
@@ -221,13 +222,13 @@ impl ZooKeeper {
         self.spawn(monitoring::log_lost_contact(node.clone()));
         self.spawn(monitoring::log_fetch_failures(node.clone(), quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
-        self.log_tasks.spawn(task.run(clock.clone()));
+        self.log_tasks.spawn_boxed(task.run(clock.clone()));
         let snapshots = async move { quorum.take_snapshots(to_snapshot.1, clock).await };
-        self.log_tasks.spawn_on(snapshots, &self.node.environment.background);
+        self.log_tasks.spawn_boxed_on(snapshots, &self.node.environment.background);
     }
 
     fn spawn(&mut self, task: impl Future<Output = Infallible> + Send + 'static) {
-        self.tasks.spawn(async { Ok(task.await) });
+        self.tasks.spawn_boxed(async { Ok(task.await) });
     }
 }
 

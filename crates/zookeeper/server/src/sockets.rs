@@ -6,6 +6,7 @@ use std::convert::Infallible;
 use std::io;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use net::transport::{Acceptor, Connection, WriteHalf};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::task::JoinSet;
@@ -42,7 +43,7 @@ pub(crate) async fn accept<F: Future<Output = ()> + Send + 'static>(
             biased;
             Some(_) = tasks.join_next() => {}
             accepted = acceptor.accept() => match accepted {
-                Ok(connection) => _ = serve(connection, tasks.len()).map(|it| tasks.spawn(it)),
+                Ok(connection) => _ = serve(connection, tasks.len()).map(|it| tasks.spawn_boxed(it)),
                 Err(error) => {
                     warn!("accept a connection on {}: {error}", acceptor.local_address());
                     sleep(ACCEPT_BACKOFF).await;

@@ -8,6 +8,7 @@
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
+use net::SpawnInSet;
 use net::timers::Timers;
 use net::tls::{Reloading, TlsContext, TlsError, Watch};
 use net::transport::Connection;
@@ -93,7 +94,7 @@ impl Tls {
         handshake: impl Future<Output = T> + Send + 'static,
     ) -> io::Result<T> {
         let mut task = JoinSet::new();
-        task.spawn_on(handshake, &self.runtime);
+        task.spawn_boxed_on(handshake, &self.runtime);
         Ok(task.join_next().await.expect("a task was spawned")?)
     }
 }

@@ -137,7 +137,7 @@ impl Server {
             local_address,
             drain,
             deadline,
-            task: tokio::spawn(accepting.run(acceptor, drain_deadline)),
+            task: crate::spawn(accepting.run(acceptor, drain_deadline)),
         }
     }
 

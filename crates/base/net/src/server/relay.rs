@@ -73,7 +73,7 @@ pub fn release_wakeups() {
     let next = lock(&first.0).take_next();
     next.into_iter().for_each(Waker::wake);
     // Other workers cannot steal the task that was woken last, so an empty one takes its place.
-    tokio::spawn(async {});
+    crate::spawn(async {});
 }
 
 impl Task {
@@ -221,7 +221,7 @@ mod tests {
     fn spawn_idle(work: impl FnOnce() + Send + 'static) -> oneshot::Sender<()> {
         let (relay, (sender, turn)) = (Arc::<Relay>::default(), oneshot::channel());
         let own = Arc::clone(&relay);
-        tokio::spawn(async move { own.run(pin!(async { turn.await.map(|()| work()) })).await });
+        crate::spawn(async move { own.run(pin!(async { turn.await.map(|()| work()) })).await });
         while !matches!(lock(&relay.0).state, State::Idle) {
             std::thread::yield_now();
         }

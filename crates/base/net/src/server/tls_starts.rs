@@ -47,7 +47,7 @@ mod tests {
         let starts = Arc::new(TlsStarts::new(&Handle::current()));
         let (_silent_client, silent) = tokio::io::duplex(1);
         let waiting = Arc::clone(&starts);
-        tokio::spawn(async move { drop(waiting.wait_for_turn(Box::new(silent)).await) });
+        crate::spawn(async move { drop(waiting.wait_for_turn(Box::new(silent)).await) });
         let (steps, mut handshakes) = (Arc::new(Mutex::new(String::new())), JoinSet::new());
         for hello in ["a1", "b1", "c1"] {
             let (starts, steps) = (Arc::clone(&starts), Arc::clone(&steps));
@@ -57,7 +57,7 @@ mod tests {
                 reader.read_to_string(&mut received).await.unwrap();
                 steps.lock().unwrap().push_str(&received);
                 // The client's response arrives as a wakeup.
-                tokio::spawn(async move { steps.lock().unwrap().push('2') }).await.unwrap();
+                crate::spawn(async move { steps.lock().unwrap().push('2') }).await.unwrap();
             });
         }
         handshakes.join_all().await;

@@ -93,7 +93,7 @@ impl MetricsEndpoint {
         let (service, stopping) = (Box::new(routes), CancellationToken::new());
         let server = Server { service, options: OPTIONS, tls: None, stopping };
         let serving = server.run(acceptor, Connections::new(CONNECTION_COUNT_MAX, 0));
-        Ok(Self { local_address, task: tokio::spawn(serving) })
+        Ok(Self { local_address, task: net::spawn(serving) })
     }
 
     pub const fn local_address(&self) -> SocketAddr {

@@ -159,7 +159,7 @@ async fn silent_and_dripping_clients_are_cut() {
     let begin = Instant::now();
     let Connection { mut reader, mut writer, .. } = node.connect().await;
     let timers = node.timers.clone();
-    let dripping = tokio::spawn(async move {
+    let dripping = net::spawn(async move {
         while writer.write_all(b"A").await.is_ok() {
             timers.sleep(SECOND).await;
         }

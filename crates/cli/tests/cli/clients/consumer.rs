@@ -128,7 +128,7 @@ fn only_records_that_the_stream_has_returned_are_committed() {
                 let mut consumer = protocol(builder(&cluster, &group.to_string())).build().unwrap();
                 consumer.subscribe(["topic"]).unwrap();
                 // A consumer can move to another task.
-                let task = tokio::spawn(async move {
+                let task = net::spawn(async move {
                     let next = poll_fn(|context| Pin::new(&mut consumer).poll_next(context)).await;
                     assert!(consumer.group_metadata().unwrap().generation_id > 0);
                     consumer.close().await.unwrap();

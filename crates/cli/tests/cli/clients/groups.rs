@@ -72,11 +72,11 @@ fn no_commit_passes_a_record_that_is_still_being_processed() {
                 offsets.store(&record);
                 offsets.commit().await
             };
-            tokio::spawn(processing).await.unwrap().unwrap();
+            net::spawn(processing).await.unwrap().unwrap();
             assert_eq!(committed().await, expected);
         }
         offsets.store(&records[2]);
-        tokio::spawn(consumer.close()).await.unwrap().unwrap();
+        net::spawn(consumer.close()).await.unwrap().unwrap();
         assert_eq!(committed().await, 3);
         // The partition is revoked, so its next owner repeats the record.
         offsets.store(&records[3]);
@@ -173,7 +173,7 @@ impl Member {
         let mut consumer = subscribed(address).await;
         consumer.set_rebalance_listener(share.clone()).unwrap();
         let (stop, mut stopped) = oneshot::channel::<()>();
-        let polling = tokio::spawn(async move {
+        let polling = net::spawn(async move {
             loop {
                 tokio::select! {
                     biased;

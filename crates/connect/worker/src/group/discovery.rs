@@ -50,7 +50,7 @@ impl Discovery {
             self.requests.insert(id.clone(), token.clone().drop_guard());
             let (shared, id) = (self.shared.clone(), id.clone());
             let request = request_plugins(self.directory.clone(), member.url.clone());
-            tokio::spawn(async move {
+            net::spawn(async move {
                 if let Some(plugins) = token.run_until_cancelled(request).await {
                     shared.update(|membership, _| membership.record_plugins(&id, plugins));
                 }

@@ -47,7 +47,7 @@ impl Group {
         let (events, receiver) = mpsc::unbounded_channel();
         let driver = Driver { cluster: cluster.clone(), settings, shared, directory, events };
         let member = driver.join()?;
-        tokio::spawn(async move {
+        net::spawn(async move {
             let _left = left.drop_guard();
             driver.run(member, &leaving).await;
         });

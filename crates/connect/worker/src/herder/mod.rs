@@ -29,6 +29,7 @@ use connect_core::herder::{HerderCore, Input};
 use connect_core::membership::GroupEvent;
 use connect_tasks::host::Host;
 use connect_tasks::{WorkerConfig, WorkerMode, kafka_error};
+use net::SpawnOnRuntime;
 use tokio::runtime::Handle;
 use tokio::sync::{Mutex, OwnedMutexGuard, Semaphore, mpsc};
 use tokio::task::JoinHandle;
@@ -189,7 +190,9 @@ impl Herder {
     where
         F: Future<Output: Send + 'static> + Send + 'static,
     {
-        self.0.runtime.spawn(self.0.stopped.clone().run_until_cancelled_owned(work(self.clone())))
+        self.0
+            .runtime
+            .spawn_boxed(self.0.stopped.clone().run_until_cancelled_owned(work(self.clone())))
     }
 
     /// Runs work that continues if the caller is cancelled, for `limit` at most.

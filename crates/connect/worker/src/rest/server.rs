@@ -8,6 +8,7 @@ use std::time::Duration;
 
 use connect_api::Result;
 use connect_tasks::WorkerConfig;
+use net::SpawnInSet;
 use net::transport::Transport;
 use rest::{Server, ServerOptions, new_connections};
 use tokio::task::JoinSet;
@@ -77,7 +78,7 @@ impl RestServer {
                     tls: listener.tls,
                     stopping: server.stopping.clone(),
                 };
-                server.listeners.spawn(endpoint.run(listener.acceptor, new_connections()));
+                server.listeners.spawn_boxed(endpoint.run(listener.acceptor, new_connections()));
             }
         }
         Ok(server)

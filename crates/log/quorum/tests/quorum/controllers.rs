@@ -217,7 +217,7 @@ impl Controllers {
         let opened = Quorum::open_voter(disk, Arc::default(), options, voter, now(begun_at)).await;
         let (quorum, task) = opened.unwrap();
         let quorum = Arc::new(quorum);
-        let task = tokio::spawn(async move { task.run(move || now(begun_at)).await.unwrap() });
+        let task = net::spawn(async move { task.run(move || now(begun_at)).await.unwrap() });
         let server = self.serve(id, transport.as_ref(), &quorum).await;
         self.running.insert(id, Running { quorum, task, server });
     }

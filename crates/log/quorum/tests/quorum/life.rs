@@ -57,7 +57,7 @@ async fn voters_of_the_configuration_stand_in_the_log_when_the_version_is_raised
     )]);
     let (quorum, task) = open(&disk, QuorumLogConfig::default(), configured).await.unwrap();
     assert_eq!(quorum.describe(at(4)), None, "it leads nothing yet");
-    tokio::spawn(task.run(|| at(5)));
+    net::spawn(task.run(|| at(5)));
     let epoch = quorum.lead().await.unwrap();
     let end = quorum.log_end_offset();
     let early = quorum.raise_kraft_version(LeaderEpoch(0), end, at(5)).await;
@@ -101,14 +101,14 @@ async fn a_leader_that_resigns_leads_again_and_acknowledges_nothing_of_its_last_
     let (quorum, first) = start(&disk).await;
     commit(&quorum, first, &["a"]).await;
     simulated.stall();
-    let appending = tokio::spawn({
+    let appending = net::spawn({
         let quorum = Arc::clone(&quorum);
         async move {
             let end = append(&quorum, first, &["b"]).await;
             quorum.committed(first, end).await
         }
     });
-    let resigning = tokio::spawn({
+    let resigning = net::spawn({
         let quorum = Arc::clone(&quorum);
         async move { resign(&quorum, first).await }
     });
@@ -164,7 +164,7 @@ async fn listeners_wait_for_what_is_committed_only() {
         open(&disk, QuorumLogConfig::default(), VoterSet::default()).await.unwrap();
     let mut listener = quorum.listen(Offset(3));
     assert!(poll_once(listener.next()).is_none(), "nothing is committed before the start");
-    tokio::spawn(task.run(|| at(5)));
+    net::spawn(task.run(|| at(5)));
     let epoch = quorum.lead().await.unwrap();
     let end = append(&quorum, epoch, &["a"]).await;
     simulated.stall();

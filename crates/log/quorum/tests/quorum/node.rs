@@ -87,7 +87,7 @@ pub(crate) async fn start_with(
     config: QuorumLogConfig,
 ) -> Result<(Arc<Quorum>, LeaderEpoch), OpenError> {
     let (quorum, task) = open(disk, config, VoterSet::default()).await?;
-    tokio::spawn(task.run(|| at(2000)));
+    net::spawn(task.run(|| at(2000)));
     let epoch = quorum.lead().await.unwrap();
     Ok((quorum, epoch))
 }

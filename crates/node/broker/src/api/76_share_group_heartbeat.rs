@@ -47,7 +47,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         let (response, change): (ShareGroupHeartbeatResponse<'static>, StateChange) =
             decided.await?;
         if !change.is_empty() {
-            tokio::spawn(carry_out(broker, change));
+            net::spawn(carry_out(broker, change));
         }
         Ok(ShareGroupHeartbeatResponse { throttle_time_ms, ..response })
     });

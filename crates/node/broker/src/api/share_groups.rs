@@ -122,7 +122,7 @@ where
     F: Future<Output = Result<T, RecvError>> + Send + 'static,
 {
     let (sender, result) = oneshot::channel();
-    tokio::spawn(async move { sender.send(work.await).is_ok() });
+    net::spawn(async move { sender.send(work.await).is_ok() });
     async move { result.await? }
 }
 

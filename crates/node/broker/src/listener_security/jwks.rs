@@ -9,6 +9,7 @@ use super::files::DiskFiles;
 use config::OAuthConfig;
 use context::clock::Clock;
 use context::environment::Environment;
+use net::SpawnInSet;
 use net::oauth::{FetchError, Fetcher};
 use net::repeated_events::RepeatedEvents;
 use security::sasl::oauth::{KeySet, Location, TokenError, TokenValidator, ValidToken};
@@ -71,7 +72,7 @@ impl JwksValidator {
             },
         };
         let mut refreshing = JoinSet::new();
-        refreshing.spawn(Arc::clone(&shared).keep_fresh(first));
+        refreshing.spawn_boxed(Arc::clone(&shared).keep_fresh(first));
         Ok(Self { shared, clock: environment.clock.clone(), _refreshing: refreshing })
     }
 

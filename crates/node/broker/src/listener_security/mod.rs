@@ -153,7 +153,7 @@ impl NodeSecurity {
         let security = Arc::new(self);
         security.log_warnings();
         if !security.listeners.is_empty() {
-            tokio::spawn(watch_files(Arc::downgrade(&security)));
+            net::spawn(watch_files(Arc::downgrade(&security)));
         }
         Ok(security)
     }

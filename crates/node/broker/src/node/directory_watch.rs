@@ -10,6 +10,7 @@
 
 use context::fatal::Fatal;
 use controller::lifecycle::BrokerLifecycle;
+use net::SpawnInSet;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use storage::directories::{LogDirectory, room_bytes};
@@ -63,11 +64,11 @@ impl DirectoryWatch {
         let apart = Some(&parts.metadata).filter(|_| !parts.data.iter().any(is_metadata));
         for directory in parts.data.iter().chain(apart) {
             let watch = watch(Arc::clone(directory), parts.clone());
-            tasks.spawn_on(watch, control);
+            tasks.spawn_boxed_on(watch, control);
             let watch = watch_space(Arc::clone(directory), Arc::clone(&parts.disk));
-            tasks.spawn_on(watch, control);
+            tasks.spawn_boxed_on(watch, control);
         }
-        tasks.spawn_on(fence_while_hung(parts.clone()), control);
+        tasks.spawn_boxed_on(fence_while_hung(parts.clone()), control);
         Self { _tasks: tasks }
     }
 }

@@ -32,6 +32,7 @@ use controller::{
     ControllerChannel, ControllerParts, LocalController, RemoteController, read_bootstrap_records,
 };
 use metadata::image::{ConfigResource, MetadataImage};
+use net::SpawnOnRuntime;
 use net::connector::Connector;
 use net::server::{Server, Service};
 use net::transport::Address;
@@ -421,7 +422,7 @@ impl Starting {
         let metadata_log = MetadataLog::start(opened, clock, control, &self.fatal);
         if node.roles.controller {
             let (quorum, joins) = (metadata_log.quorum(), self.config.quorum.joins);
-            control.spawn(missing_vote::log(Arc::downgrade(quorum), joins, clock.clone()));
+            control.spawn_boxed(missing_vote::log(Arc::downgrade(quorum), joins, clock.clone()));
         }
         Ok(metadata_log)
     }

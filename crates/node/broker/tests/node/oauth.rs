@@ -77,7 +77,7 @@ impl Cluster {
         let transport = self.machines.network.node("provider", [10, 0, 0, 50].into());
         let acceptor = transport.listen(&Address::new("provider", 80)).await.unwrap();
         let provider = Arc::new(Provider::default());
-        tokio::spawn(Arc::clone(&provider).serve(acceptor));
+        net::spawn(Arc::clone(&provider).serve(acceptor));
         provider
     }
 

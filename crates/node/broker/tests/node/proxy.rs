@@ -34,10 +34,10 @@ impl Proxy {
         let wanted = Arc::default();
         let (hold, held) = mpsc::unbounded_channel();
         let kinds = Arc::clone(&wanted);
-        tokio::spawn(async move {
+        net::spawn(async move {
             while let Ok(client) = acceptor.accept().await {
                 let node = transport.connect(&target).await.unwrap();
-                tokio::spawn(pass(client, node, Arc::clone(&kinds), hold.clone()));
+                net::spawn(pass(client, node, Arc::clone(&kinds), hold.clone()));
             }
         });
         Self { address, wanted, held }

@@ -86,7 +86,7 @@ async fn a_controlled_shutdown_waits_for_a_controller_with_a_stalled_disk() {
     let mut cluster = Cluster::start("").await;
     let leader = cluster.brokers.remove(cluster.leader());
     cluster.machines.disk(CONTROLLER).stall();
-    let stopping = tokio::spawn(has_controlled_shutdown(leader));
+    let stopping = net::spawn(has_controlled_shutdown(leader));
     pass(7 * SECOND).await;
     cluster.machines.disk(CONTROLLER).resume();
     assert!(stopping.await.unwrap());

@@ -80,7 +80,7 @@ impl MetadataFollower {
     /// Outside a tokio runtime.
     pub fn start(parts: FollowerParts) -> Self {
         let (stop, stopped) = oneshot::channel();
-        Self { stop, task: tokio::spawn(parts.run(stopped)) }
+        Self { stop, task: net::spawn(parts.run(stopped)) }
     }
 
     /// Ends it, behind the image that it is at work on.

@@ -20,6 +20,7 @@ use metadata::VersionedRecord;
 use metadata::controller::ControllerState;
 use metadata::features::MetadataVersion;
 use metadata::image::{AclsImage, MetadataImage};
+use net::SpawnOnRuntime;
 use protocol::ids::Offset;
 use quorum::{Committed, Quorum, QuorumError, QuorumTask, SnapshotSource};
 use std::future::pending;
@@ -90,8 +91,8 @@ impl MetadataLog {
         let quorum = Arc::new(quorum);
         let (latest, committed) = watch::channel(None);
         let (stop, stopped) = oneshot::channel();
-        control.spawn(log_truncations(quorum.truncations()));
-        control.spawn({
+        control.spawn_boxed(log_truncations(quorum.truncations()));
+        control.spawn_boxed({
             let (clock, fatal) = (clock.clone(), fatal.clone());
             async move {
                 if let Err(error) = quorum_task.run(move || clock.now()).await {
@@ -99,10 +100,10 @@ impl MetadataLog {
                 }
             }
         });
-        control.spawn(fetch_failures::log(quorum.fetch_failure()));
+        control.spawn_boxed(fetch_failures::log(quorum.fetch_failure()));
         let (acls, committed_acls) = watch::channel(None);
         let reader = Reader { quorum: Arc::clone(&quorum), latest, acls, has_warned: false };
-        let reading = control.spawn({
+        let reading = control.spawn_boxed({
             let fatal = fatal.clone();
             async move {
                 if let Err(error) = reader.run(stopped).await {
@@ -110,7 +111,7 @@ impl MetadataLog {
                 }
             }
         });
-        let taking_snapshots = tokio::spawn({
+        let taking_snapshots = net::spawn({
             let (quorum, latest) = (Arc::clone(&quorum), committed.clone());
             let (clock, fatal) = (clock.clone(), fatal.clone());
             async move {

@@ -461,7 +461,7 @@ async fn a_request_that_has_waited_too_long_is_not_begun() {
     // The controller is held up by the record of its idle interval.
     pass(Duration::from_secs(1)).await;
     let channel = plane.channel();
-    let asking = tokio::spawn(async move {
+    let asking = net::spawn(async move {
         let request = CreateTopicsRequest {
             topics: vec![topic("t", 1)],
             timeout_ms: 100,

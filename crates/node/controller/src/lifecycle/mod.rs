@@ -24,6 +24,7 @@ use context::fatal::Fatal;
 use context::metadata_cache::MetadataCache;
 use context::metadata_log::CommittedMetadata;
 use heartbeats::Heartbeats;
+use net::SpawnOnRuntime;
 use protocol::{Backoff, ErrorCode, Uuid};
 use quorum::FetchFailure;
 use registration::Registration;
@@ -184,7 +185,7 @@ impl BrokerLifecycle {
         let session_ms = parts.settings.session_timeout_ms;
         let heartbeat_ms = parts.settings.heartbeat_interval_ms;
         let control = parts.environment.control.clone();
-        control.spawn(live(parts, wanted, status));
+        control.spawn_boxed(live(parts, wanted, status));
         Self {
             wants,
             status: statuses,

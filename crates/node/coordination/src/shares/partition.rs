@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, MutexGuard, Weak};
 use config::ShareGroupSettings;
 use coordinator::GroupId;
 use coordinator::share_state::SharePartitionKey;
+use net::SpawnOnRuntime;
 use protocol::ids::LeaderEpoch;
 use protocol::sync::lock;
 use protocol::topic::TopicPartition;
@@ -173,7 +174,7 @@ impl SharePartitions {
         table.insert(key, Arc::downgrade(&share));
         // Dropping the last reference to `present` locks the table.
         drop(table);
-        self.runtime.spawn(Arc::clone(&share).load(settings.offset_reset, predecessor));
+        self.runtime.spawn_boxed(Arc::clone(&share).load(settings.offset_reset, predecessor));
         Ok(share)
     }
 }
@@ -217,7 +218,7 @@ impl LedShare {
             self.changed.notify_one();
         } else if !core.is_idle() {
             state.has_task = true;
-            self.owner.runtime.spawn(Arc::clone(self).store_changes());
+            self.owner.runtime.spawn_boxed(Arc::clone(self).store_changes());
         }
         Some(result)
     }

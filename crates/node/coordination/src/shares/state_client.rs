@@ -13,6 +13,7 @@ use std::time::Duration;
 use coordinator::GroupId;
 use coordinator::share_state::{SharePartitionKey, StateRequest, StateResult};
 use metadata::topic_names::SHARE_GROUP_STATE;
+use net::SpawnInSet;
 use protocol::ids::BrokerId;
 use protocol::sync::lock;
 use protocol::{Backoff, ErrorCode, Uuid};
@@ -79,7 +80,7 @@ impl StateClient {
     ) -> Vec<(SharePartitionKey, StateResult)> {
         let tasks = requests.into_iter().map(|(key, request)| {
             let client = Arc::clone(self);
-            (key.clone(), tokio::spawn(async move { client.send(&key, &request).await }))
+            (key.clone(), net::spawn(async move { client.send(&key, &request).await }))
         });
         let mut results = Vec::new();
         for (key, task) in tasks.collect::<Vec<_>>() {
@@ -165,7 +166,7 @@ impl StateClient {
         let (sender, result) = oneshot::channel();
         if let Some(queue) = self.rounds.add(route, (key, request, sender)) {
             self.rounds.retain(|other| other.partition != route.partition || *other == route);
-            tokio::spawn(serve_queue(self.peers.sibling(), route.leader, queue));
+            net::spawn(serve_queue(self.peers.sibling(), route.leader, queue));
         }
         result
     }
@@ -190,7 +191,7 @@ async fn serve_queue(peers: BrokerPeers, broker: BrokerId, mut queue: Queue<Queu
         let mut others = JoinSet::new();
         for peers in &connections[1..count] {
             let part = Vec::from_iter(groups.by_ref().take(part_size));
-            others.spawn(send_messages(Arc::clone(peers), broker, part));
+            others.spawn_boxed(send_messages(Arc::clone(peers), broker, part));
         }
         send_messages(Arc::clone(&connections[0]), broker, groups.collect()).await;
         while others.join_next().await.is_some() {}

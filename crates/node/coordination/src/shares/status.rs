@@ -73,7 +73,7 @@ impl LedShare {
                 Some(it.reported_until_ms? - now_ms)
             })
         };
-        tokio::spawn(async move {
+        net::spawn(async move {
             while let Some(ms) = remaining_ms() {
                 timers.sleep(Duration::from_millis(ms)).await;
             }

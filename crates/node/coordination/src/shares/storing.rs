@@ -60,7 +60,7 @@ impl LedShare {
         };
         if !state.is_writing_dead_letters && core.dead_letters(&state.settings).next().is_some() {
             state.is_writing_dead_letters = true;
-            tokio::spawn(Arc::clone(self).write_dead_letters());
+            net::spawn(Arc::clone(self).write_dead_letters());
         }
         let blocker = core.blocker(&state.settings, now_ms);
         self.report_blocker(state, blocker);

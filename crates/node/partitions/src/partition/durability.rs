@@ -34,7 +34,7 @@ impl LocalPartition {
         }
         let (logs, log) = (Arc::clone(&self.shared.parts.logs), Arc::clone(&self.partition_log));
         // In its own task, because the request may be cancelled during the write.
-        let added = tokio::spawn(async move { logs.add_to_inventory(&log).await });
+        let added = net::spawn(async move { logs.add_to_inventory(&log).await });
         added.await.expect("writing the inventory does not panic, and is not aborted")
     }
 

@@ -131,7 +131,7 @@ impl ReadErrors {
         if state.finding.is_none() {
             let findings = &self.shared.parts.environment.findings;
             state.finding = Some(findings.raise(self.finding(&place, error)));
-            tokio::spawn(Self::recheck(Arc::downgrade(self)));
+            net::spawn(Self::recheck(Arc::downgrade(self)));
         }
         state.unreadable.push((place, error.clone()));
         self.has_errors.store(true, Ordering::Relaxed);

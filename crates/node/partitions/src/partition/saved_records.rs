@@ -10,6 +10,7 @@ use std::path::Path;
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::ids::Offset;
 use protocol::sync::lock;
 use protocol::topic::TopicPartition;
@@ -139,7 +140,7 @@ impl LocalPartition {
 impl SavedRecordsWatch {
     fn restart(&self) {
         let mut task = JoinSet::new();
-        task.spawn(watch(self.partition.get().cloned().unwrap_or_default()));
+        task.spawn_boxed(watch(self.partition.get().cloned().unwrap_or_default()));
         *lock(&self.task) = task;
     }
 }

@@ -33,6 +33,7 @@ use fetcher::{Fetcher, FetcherId, FetcherParts, Given};
 use gauges::FetcherGauges;
 use isr_reports::IsrReports;
 use lanes::Lanes;
+use net::SpawnInSet;
 use net::connector::Connector;
 use refusals::Refusals;
 use std::collections::{BTreeMap, BTreeSet};
@@ -106,13 +107,13 @@ impl Replication {
             metrics: parts.metrics,
         };
         let mut tasks = JoinSet::new();
-        tasks.spawn(reports.run(ended.clone()));
+        tasks.spawn_boxed(reports.run(ended.clone()));
         if fetchers.lanes.are_watched() {
             let (fetchers, partitions) = (Arc::clone(&fetchers), Arc::clone(&partitions));
             let control = fetchers.environment.control.clone();
-            tasks.spawn_on(lanes::watch(fetchers, partitions, ended.clone()), &control);
+            tasks.spawn_boxed_on(lanes::watch(fetchers, partitions, ended.clone()), &control);
         }
-        tasks.spawn(distribute(Arc::clone(&partitions), Arc::clone(&fetchers), ended));
+        tasks.spawn_boxed(distribute(Arc::clone(&partitions), Arc::clone(&fetchers), ended));
         let tasks = BackgroundTasks { end, tasks };
         Self { distribution: Distribution { fetchers, partitions }, tasks }
     }
@@ -191,7 +192,7 @@ async fn distribute(
             let given = given.entry(fetcher).or_insert_with(|| {
                 let given = Arc::default();
                 let fetcher = Fetcher::new(fetcher, Arc::clone(&parts), Arc::clone(&given));
-                tasks.spawn(fetcher.run(end.clone()));
+                tasks.spawn_boxed(fetcher.run(end.clone()));
                 given
             });
             given.add(Given::Here(partition));

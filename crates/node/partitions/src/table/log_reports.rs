@@ -10,6 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::generated::AssignReplicasToDirsRequest;
 use tokio::select;
 use tokio::task::JoinSet;
@@ -31,7 +32,7 @@ pub struct LogReporter {
 impl LogReporter {
     pub fn start(partitions: &Arc<Partitions>, controller: ControllerChannel) -> Self {
         let mut task = JoinSet::new();
-        task.spawn(run(Arc::clone(partitions), controller));
+        task.spawn_boxed(run(Arc::clone(partitions), controller));
         Self { _task: task }
     }
 }

@@ -196,7 +196,7 @@ async fn a_stalled_directory_holds_up_no_acknowledgement_in_another_one() {
     let fast = node.find(fast.unwrap());
     node.disk.stall_below(&slow);
     let stuck = node.find(0);
-    let stuck = tokio::spawn(async move { append(&stuck, "a", Acks::All).await.map(|_| ()) });
+    let stuck = net::spawn(async move { append(&stuck, "a", Acks::All).await.map(|_| ()) });
     let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     // Long enough for all that is done from time to time to get stuck as well.
     for _ in 0..20 {

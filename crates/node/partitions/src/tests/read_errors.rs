@@ -104,7 +104,7 @@ async fn a_read_that_hangs_while_a_response_is_sent_is_a_stall() {
         panic!("there are records");
     };
     node.disk.stall_below(partition.log_directory().path());
-    tokio::spawn(async move { slice.copy(usize::MAX).await });
+    net::spawn(async move { slice.copy(usize::MAX).await });
     pass_seconds(&node, 6).await;
     assert!(partition.log_directory().is_stalled());
 }

@@ -41,7 +41,7 @@ impl Stalled {
         let (slow, fast) = (0..4).partition(|index| directory_of(&node, *index) == stalled);
         node.disk.stall_below(&stalled);
         let partition = node.find(0);
-        let stuck = tokio::spawn(async move {
+        let stuck = net::spawn(async move {
             let appended = append(&partition, "a", Acks::Leader).await;
             appended.map(|_| ()).map_err(|failure| failure.error_code)
         });

@@ -246,7 +246,7 @@ async fn beside_a_hanging_disk(node: &Node, configs: &[MetadataRecord]) -> Arc<L
     append_keyed(&stalled, b"key").await;
     stalled.log().roll(WALL_MS).await.unwrap();
     node.disk.stall_below(stalled.log_directory().path());
-    tokio::spawn(async move { append_keyed(&stalled, b"key").await });
+    net::spawn(async move { append_keyed(&stalled, b"key").await });
     pass(node, 60_000).await;
     node.find(0)
 }

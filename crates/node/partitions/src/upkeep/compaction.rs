@@ -11,6 +11,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use config::CompactionSettings;
+use net::SpawnInSet;
 use protocol::sync::lock;
 use storage::cleaner::{
     CleanerSettings, CleanerStatus, CleaningStatistics, LogCleaner, MapLimits, Pace,
@@ -123,7 +124,7 @@ impl Compactors {
                 if self.running.insert(number) {
                     let mut worker = self.worker.clone();
                     worker.number = number;
-                    self.tasks.spawn(worker.run());
+                    self.tasks.spawn_boxed(worker.run());
                 }
             }
             // Whether there should be more is looked at as often as whether there is work.

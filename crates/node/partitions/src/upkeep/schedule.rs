@@ -14,6 +14,7 @@ use super::UpkeepReport;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnInSet;
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
 use storage::directories::{self, CloseReport, LogDirectory, PartitionLog};
@@ -87,16 +88,16 @@ pub fn start_upkeep(
     let mut tasks = JoinSet::new();
     for (index, directory) in logs.directories().iter().enumerate() {
         let directory = || Arc::clone(directory);
-        tasks.spawn(worker().flush(index, directory()));
-        tasks.spawn(worker().retain(directory()));
-        tasks.spawn(worker().remove(index, directory()));
-        tasks.spawn(worker().checkpoint_recovery_points(directory()));
-        tasks.spawn(worker().checkpoint_log_starts(directory()));
-        tasks.spawn(worker().checkpoint_high_watermarks(directory()));
+        tasks.spawn_boxed(worker().flush(index, directory()));
+        tasks.spawn_boxed(worker().retain(directory()));
+        tasks.spawn_boxed(worker().remove(index, directory()));
+        tasks.spawn_boxed(worker().checkpoint_recovery_points(directory()));
+        tasks.spawn_boxed(worker().checkpoint_log_starts(directory()));
+        tasks.spawn_boxed(worker().checkpoint_high_watermarks(directory()));
     }
-    tasks.spawn(worker().flush_for_acknowledgements());
-    tasks.spawn(worker().expire_producers());
-    tasks.spawn(Compactors::new(partitions, &report, &ended).run());
+    tasks.spawn_boxed(worker().flush_for_acknowledgements());
+    tasks.spawn_boxed(worker().expire_producers());
+    tasks.spawn_boxed(Compactors::new(partitions, &report, &ended).run());
     BackgroundTasks { end, tasks }
 }
 
@@ -171,7 +172,7 @@ impl Worker {
             };
             for flush in asked {
                 let (partitions, report) = (Arc::clone(&self.partitions), Arc::clone(&self.report));
-                flushes.spawn(async move {
+                flushes.spawn_boxed(async move {
                     if let Some(partition) = partitions.online(flush.partition) {
                         let name = partition.topic_partition();
                         flush.carry_out(&partition, |error| report(name, error)).await;

@@ -11,6 +11,7 @@ use std::time::Duration;
 use anyhow::Result;
 use client::metrics::Metric;
 use client::{Properties, ShareConsumer, ShareRecord};
+use net::SpawnInSet;
 use terminal::Unit;
 use terminal::arguments::jopt::Tool;
 use terminal::arguments::{OptionSpec, Values};
@@ -126,7 +127,7 @@ async fn consume(
             cluster::warn_if_topic_is_missing(&cluster, topic).await;
         }
         let consumer = cluster::share_consumer(&cluster, &properties, topic)?;
-        tasks.spawn(accept_all(consumer, index, sender.clone()));
+        tasks.spawn_boxed(accept_all(consumer, index, sender.clone()));
         workers.push(Worker { client_id, totals: start, reported: start });
     }
     let total = count_records(plan, wait, accepted, &mut workers, out).await;

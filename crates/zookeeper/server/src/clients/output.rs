@@ -7,6 +7,7 @@ use std::collections::VecDeque;
 use std::io::{self, ErrorKind};
 use std::sync::Arc;
 
+use net::SpawnInSet;
 use net::transport::WriteHalf;
 use tokio::io::AsyncWriteExt;
 use tokio::runtime::Handle;
@@ -90,7 +91,7 @@ impl Output {
                 reply.encode(&mut buffer);
                 buffer
             };
-            self.encoding.spawn_on(encoding, &self.background.runtime);
+            self.encoding.spawn_boxed_on(encoding, &self.background.runtime);
         }
         self.buffer = self.encoding.join_next().await.transpose()?.unwrap_or_default();
         Ok(())

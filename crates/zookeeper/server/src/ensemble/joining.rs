@@ -11,6 +11,7 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
+use net::SpawnOnRuntime;
 use protocol::Uuid;
 use quorum::QuorumError;
 use tokio::task::JoinSet;
@@ -104,7 +105,7 @@ pub(crate) async fn join(
             info!("the ensemble starts from zxid {zxid} of server.{importer}; fetching its state");
         }
     }
-    node.environment.background.spawn(async move { drop(recovered) });
+    node.environment.background.spawn_boxed(async move { drop(recovered) });
     directories.remove_initialize_file().await?;
     directories.store(&membership).await?;
     publish(node, &membership);

@@ -156,7 +156,7 @@ pub(crate) fn listen(
         tls_runtime: Handle::current(),
     };
     let (server, (open, dropped)) = (Server::start(acceptor, parts), oneshot::channel());
-    let closing = tokio::spawn(async {
+    let closing = net::spawn(async {
         let _ = dropped.await;
         server.drain(Duration::ZERO).await;
     });

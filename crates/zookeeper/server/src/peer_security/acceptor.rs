@@ -9,6 +9,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::transport::{Acceptor, Connection};
 use tokio::sync::Mutex;
 use tokio::task::{AbortHandle, JoinSet};
@@ -71,7 +72,7 @@ impl Exchanges {
             self.by_age.pop_front().inspect(AbortHandle::abort);
         }
         let (security, peer) = (Arc::clone(security), connection.peer);
-        self.by_age.push_back(self.tasks.spawn(async move {
+        self.by_age.push_back(self.tasks.spawn_boxed(async move {
             let accepted = timeout(HANDSHAKE_TIMEOUT, security.accept(connection)).await;
             (peer, accepted.unwrap_or_else(|elapsed| Err(elapsed.into())))
         }));

@@ -4,6 +4,7 @@ use std::convert::Infallible;
 use std::mem;
 use std::sync::Arc;
 
+use net::SpawnOnRuntime;
 use protocol::ids::Offset;
 use quorum::{Committed, Quorum, QuorumError, SnapshotSource};
 use raft::BatchContent;
@@ -66,7 +67,7 @@ pub(crate) async fn run(
 
 /// Frees an old version in the background, because it may be the last to hold many znodes.
 fn release(node: &Node, version: impl Send + 'static) {
-    node.environment.background.spawn(async move { drop(version) });
+    node.environment.background.spawn_boxed(async move { drop(version) });
 }
 
 impl Applier {

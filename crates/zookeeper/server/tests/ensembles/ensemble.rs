@@ -100,7 +100,7 @@ impl Ensemble {
         let (config, pause) = (self.config(id), Pause::default());
         let environment = self.environment(id, Arc::clone(&disk), pause.clone());
         let ((stop, mut stopped), files) = (oneshot::channel(), Arc::clone(&self.disks[&id]));
-        let task = tokio::spawn(async move {
+        let task = net::spawn(async move {
             while !stopped.is_terminated() {
                 let ended = match ZooKeeper::bind(config.clone(), environment()).await {
                     Ok(server) => server.run(&mut stopped).await,

@@ -44,7 +44,7 @@ impl Pod {
             background: Handle::current(),
         };
         let server = async { ZooKeeper::bind(config, environment).await?.run(pending()).await };
-        Self { network, transport, disk, server: tokio::spawn(server) }
+        Self { network, transport, disk, server: net::spawn(server) }
     }
 
     /// The response to a four-letter word, ten seconds from now.

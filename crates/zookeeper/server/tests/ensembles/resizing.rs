@@ -288,7 +288,7 @@ impl Load {
         let actors = [&[Write, Read][..], &[Write, Sync]];
         let actors = actors.map(|steps| Actor::new(&it, Arc::clone(&history), steps).run());
         let (network, ids, handshake) = (it.network.clone(), it.ids(), resume(&client.granted));
-        let session = tokio::spawn(async move {
+        let session = net::spawn(async move {
             for id in ids.into_iter().cycle() {
                 if let Ok(mut client) = Client::connect(&network, id, &handshake).await {
                     assert!(client.granted.timeout_ms > 0, "server {id} has lost the session");

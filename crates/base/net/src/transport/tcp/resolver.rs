@@ -102,7 +102,7 @@ impl Resolver {
             watch::channel(Entry { started: Instant::now(), result: None, cached });
         names.insert(host.to_owned(), updates.clone());
         let lookup = (self.lookup)(host.to_owned());
-        tokio::spawn(async move {
+        crate::spawn(async move {
             let result = lookup.await.and_then(at_least_one).map_err(Arc::new);
             sender.send_modify(|entry| {
                 if let Ok(addresses) = &result {

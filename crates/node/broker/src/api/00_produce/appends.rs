@@ -12,6 +12,7 @@ use super::order::BatchPosition;
 use super::plan::{Plan, PlannedAppend, PlannedPartition};
 use super::produced::{Outcome, ProducedPartition, ProducedTopic};
 use crate::broker::Broker;
+use net::SpawnInSet;
 use net::request_context::RequestContext;
 use partitions::{Ack, ProduceAppend, ProduceFailure};
 use protocol::ErrorCode;
@@ -112,7 +113,7 @@ impl Appender<'_> {
                 batches.iter().map(|it| frame[it.to.records.clone()].to_vec()).collect();
             let (broker, context) = (Arc::clone(broker), self.backpressure.context.clone());
             let (append, request_bytes) = (self.append, copies.iter().map(Vec::len).sum());
-            tasks.spawn(async move {
+            tasks.spawn_boxed(async move {
                 let backpressure =
                     Backpressure { broker: &broker, context: &context, request_bytes };
                 let (mut appender, mut results) = (Appender { backpressure, append }, Vec::new());

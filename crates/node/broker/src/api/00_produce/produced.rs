@@ -5,6 +5,7 @@ use crate::api::leader_hints::{Leader, LeaderHints, Node};
 use crate::api::{Unanswerable, answer};
 use crate::broker::Broker;
 use context::quotas::{Usage, throttle_time_ms};
+use net::SpawnInSet;
 use net::request_context::RequestContext;
 use net::server::{Answer, Outcome as ServerOutcome};
 use net::timers::Sleep;
@@ -106,7 +107,7 @@ impl Produced {
                     let append = AppendInDoubt { leader_epoch, last_offset };
                     let is_committed =
                         is_committed(Arc::clone(broker), id, append, received_at, self.timeout);
-                    in_doubt.get_or_insert_default().spawn(async move {
+                    in_doubt.get_or_insert_default().spawn_boxed(async move {
                         is_committed.await.then_some((topic_place, place, appended))
                     });
                 }

@@ -28,8 +28,7 @@ impl Producer {
             let partition = replica(&cluster.brokers[cluster.leader()]).unwrap();
             let mut batch = batch(value.as_bytes());
             // The broker continues with a request that its client has given up.
-            let request =
-                tokio::spawn(async move { append_to(&partition, &mut batch, acks).await });
+            let request = net::spawn(async move { append_to(&partition, &mut batch, acks).await });
             if let Ok(Ok(Ok(offset))) = timeout(SECOND, request).await {
                 self.acknowledged.push((offset, value));
             }

@@ -22,6 +22,7 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 
 use metadata::image::{MetadataDelta, MetadataImage, PartitionRegistration};
+use net::SpawnOnRuntime;
 use protocol::compression::Compression;
 use protocol::ids::BrokerId;
 use protocol::sync::lock;
@@ -186,7 +187,7 @@ impl<S: CoordinatorShard, G: Default> CoordinatorRuntime<S, G> {
         };
         let task = ShardTask::new(parts, new_shard(&commands), receiver);
         let previous = table.tasks.remove(&id.partition);
-        table.tasks.insert(id.partition, self.handle.spawn(task.run(previous)));
+        table.tasks.insert(id.partition, self.handle.spawn_boxed(task.run(previous)));
         let led = LedPartition { partition, commands, gauges: G::default() };
         table.led.insert(id.partition, led);
     }

@@ -21,6 +21,7 @@ use std::time::Duration;
 
 use coordinator::transactions::{TransactionMarkers, TransactionPartition};
 use metadata::image::NO_LEADER;
+use net::SpawnOnRuntime;
 use net::connector::Connector;
 use protocol::generated::write_txn_markers_request::{WritableTxnMarker, WritableTxnMarkerTopic};
 use protocol::generated::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
@@ -193,7 +194,7 @@ impl MarkerWriter {
     fn write_later(self: &Arc<Self>, unmarked: Unmarked, is_leaderless: bool) {
         let writer = Arc::clone(self);
         let counted = u64::from(is_leaderless);
-        self.runtime.spawn(async move {
+        self.runtime.spawn_boxed(async move {
             writer.leaderless_count.fetch_add(counted, Ordering::Relaxed);
             let backoff = BACKOFF.delay(unmarked.failure_count.saturating_add(1));
             writer.environment.timers.sleep(backoff).await;
@@ -213,7 +214,7 @@ impl MarkerWriter {
     fn enqueue(self: &Arc<Self>, leader: BrokerId, pace: Pace, unmarked: Unmarked) {
         let Some(mut queue) = self.lane(pace).rounds.add(leader, unmarked) else { return };
         let writer = Arc::downgrade(self);
-        self.runtime.spawn(async move {
+        self.runtime.spawn_boxed(async move {
             let mut round = Vec::new();
             while queue.next_round(&mut round).await {
                 // The node may be about to end.

@@ -72,7 +72,7 @@ impl MarkerWrites {
         let (sender, result) = watch::channel(None);
         table.insert(key, Entry { marker, leader_epoch, result: result.clone() });
         let (table, timers) = (Arc::clone(&self.table), timers.clone());
-        tokio::spawn(async move {
+        net::spawn(async move {
             sender.send_replace(Some(writing.await));
             tokio::select! {
                 biased;

@@ -48,7 +48,7 @@ impl Questions {
     /// Adds a question for a broker, which is asked as soon as it has answered the last request.
     pub(super) fn add(&self, broker: BrokerId, asked: Asked) {
         if let Some(queue) = self.rounds.add(broker, asked) {
-            tokio::spawn(Arc::clone(&self.client).serve(broker, queue));
+            net::spawn(Arc::clone(&self.client).serve(broker, queue));
         }
     }
 }

@@ -15,6 +15,7 @@ use crate::replication::followed::{Followed, Work};
 use crate::replication::messages;
 use crate::{FollowerStep, Mailbox};
 use net::BoxFuture;
+use net::SpawnInSet;
 use net::request_connection::ResponseBytes;
 use protocol::generated::FetchRequest;
 use protocol::generated::fetch_response::PartitionData;
@@ -150,7 +151,7 @@ impl Fetcher {
             self.writes.recent.insert(id);
             self.writes.last_began = Some(Instant::now());
             let completed = Arc::clone(&self.writes.completed);
-            self.writes.tasks.spawn(async move {
+            self.writes.tasks.spawn_boxed(async move {
                 let _work = work;
                 completed.add(write.await);
             });

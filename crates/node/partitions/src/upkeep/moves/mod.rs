@@ -19,6 +19,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use metadata::image::ConfigResource;
+use net::SpawnInSet;
 use protocol::generated::AssignReplicasToDirsResponse;
 use protocol::{ApiKey, Backoff, ErrorCode};
 use storage::directories::{MoveError, PartitionLog, TopicIdPartition};
@@ -53,9 +54,9 @@ pub fn start_mover(
     let worker = || Worker { partitions: Arc::clone(partitions), end: ended.clone() };
     let mut tasks = JoinSet::new();
     // A hanging disk can block the threads of requests, and this task reports it.
-    tasks.spawn_on(worker().tell(controller), &partitions.shared.parts.environment.control);
+    tasks.spawn_boxed_on(worker().tell(controller), &partitions.shared.parts.environment.control);
     for _ in 0..concurrency.max(1) {
-        tasks.spawn(worker().work());
+        tasks.spawn_boxed(worker().work());
     }
     BackgroundTasks { end, tasks }
 }

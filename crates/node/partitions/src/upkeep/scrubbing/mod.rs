@@ -20,6 +20,7 @@ use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use config::ScrubSettings;
+use net::SpawnInSet;
 use protocol::sync::lock;
 use storage::checkpoint::{self, ScrubCheckpoint, ScrubPosition};
 use storage::cleaner::Pace;
@@ -79,7 +80,7 @@ pub fn start_scrubbing(
             damage_found: Notify::new(),
             end: ended.clone(),
         };
-        tasks.spawn(scrubber.run(settings, controller.clone()));
+        tasks.spawn_boxed(scrubber.run(settings, controller.clone()));
     }
     BackgroundTasks { end, tasks }
 }
