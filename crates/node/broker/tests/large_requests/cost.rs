@@ -26,21 +26,31 @@ struct CountingAllocator;
 #[global_allocator]
 static ALLOCATOR: CountingAllocator = CountingAllocator;
 
+/// The allocations of one thread, in bytes.
+struct Counters {
+    live: Cell<isize>,
+    peak: Cell<isize>,
+    allocated: Cell<usize>,
+}
+
 thread_local! {
-    static LIVE: Cell<isize> = const { Cell::new(0) };
-    static PEAK: Cell<isize> = const { Cell::new(0) };
-    static ALLOCATED: Cell<usize> = const { Cell::new(0) };
+    // One variable, because each access to a thread-local is slow in an unoptimized build.
+    static COUNTERS: Counters =
+        const { Counters { live: Cell::new(0), peak: Cell::new(0), allocated: Cell::new(0) } };
 }
 
 impl Cost {
     /// Measures everything that this thread does until `work` is finished.
     pub(crate) async fn of<T>(work: impl Future<Output = T>) -> (T, Self) {
         let before = processor_time();
-        LIVE.set(0);
-        PEAK.set(0);
-        ALLOCATED.set(0);
+        COUNTERS.with(|counters| {
+            counters.live.set(0);
+            counters.peak.set(0);
+            counters.allocated.set(0);
+        });
         let output = work.await;
-        let (peak_bytes, allocated_bytes) = (PEAK.get().unsigned_abs(), ALLOCATED.get());
+        let (peak_bytes, allocated_bytes) = COUNTERS
+            .with(|counters| (counters.peak.get().unsigned_abs(), counters.allocated.get()));
         (output, Self { peak_bytes, allocated_bytes, processor_time: processor_time() - before })
     }
 
@@ -74,15 +84,19 @@ fn processor_time() -> Duration {
 // thread-locals without destructors, so using them neither allocates nor panics.
 unsafe impl GlobalAlloc for CountingAllocator {
     unsafe fn alloc(&self, layout: Layout) -> *mut u8 {
-        ALLOCATED.set(ALLOCATED.get().wrapping_add(layout.size()));
-        LIVE.set(LIVE.get().wrapping_add_unsigned(layout.size()));
-        PEAK.set(PEAK.get().max(LIVE.get()));
+        COUNTERS.with(|Counters { live, peak, allocated }| {
+            allocated.set(allocated.get().wrapping_add(layout.size()));
+            live.set(live.get().wrapping_add_unsigned(layout.size()));
+            peak.set(peak.get().max(live.get()));
+        });
         // SAFETY: the caller upholds the contract of `alloc`.
         unsafe { System.alloc(layout) }
     }
 
     unsafe fn dealloc(&self, pointer: *mut u8, layout: Layout) {
-        LIVE.set(LIVE.get().wrapping_sub_unsigned(layout.size()));
+        COUNTERS.with(|Counters { live, .. }| {
+            live.set(live.get().wrapping_sub_unsigned(layout.size()))
+        });
         // SAFETY: `pointer` came from `System.alloc` with this layout.
         unsafe { System.dealloc(pointer, layout) }
     }

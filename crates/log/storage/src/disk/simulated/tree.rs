@@ -331,7 +331,7 @@ impl Tree {
 
     /// Drops the nodes that are not reached now and would not be after a crash.
     fn sweep(&mut self) {
-        let mut reached = BTreeSet::new();
+        let mut is_reached = vec![false; self.nodes_created as usize];
         let mut open = vec![ROOT];
         let changes = self.unsynced.iter().flat_map(|change| &change.0);
         for (slot, node) in changes {
@@ -339,7 +339,7 @@ impl Tree {
             open.extend(node);
         }
         while let Some(node) = open.pop() {
-            if !reached.insert(node) {
+            if std::mem::replace(&mut is_reached[node.0 as usize], true) {
                 continue;
             }
             if let Ok(directory) = self.directory(node) {
@@ -347,7 +347,7 @@ impl Tree {
                 open.extend(directory.durable.values());
             }
         }
-        self.nodes.retain(|node, _| reached.contains(node));
+        self.nodes.retain(|node, _| is_reached[node.0 as usize]);
     }
 
     /// The slot of a path whose directory exists.
