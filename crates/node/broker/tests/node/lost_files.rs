@@ -64,7 +64,14 @@ async fn start(cluster: &mut Cluster, ids: &[i32]) {
 }
 
 async fn assert_all_have(cluster: Cluster, expected: &[u8], case: &str) {
-    pass(300 * SECOND).await;
+    for _ in 0..300 {
+        if cluster.brokers.iter().all(|node| findings(node).is_empty()) {
+            break;
+        }
+        pass(SECOND).await;
+    }
+    // A follower copies the restored records afterward, and no finding may return.
+    pass(30 * SECOND).await;
     for node in &cluster.brokers {
         assert_eq!(findings(node), [], "{case}");
         assert!(batches(node).await == expected, "{case}");
