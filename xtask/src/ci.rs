@@ -101,13 +101,18 @@ fn check_lints(root: &Path) -> Result<()> {
     cargo(root, &["clippy", "--package", "klamm-streams", "--locked", "--", "-D", "warnings"])
 }
 
-/// Checks `klamm` without its default features.
+/// Checks `klamm` without its default features, and with each feature alone.
 fn test_node_alone(root: &Path) -> Result<()> {
     let selection = ["--package", "klamm", "--no-default-features", "--locked"];
     // Without tests, the dependencies have only the features that such an install gives them.
-    cargo(root, &[&["clippy"], &selection[..], &["--", "-D", "warnings"]].concat())?;
+    for feature in ["", "connect", "console", "schemas", "zookeeper"] {
+        let options = ["--features", feature, "--", "-D", "warnings"];
+        cargo(root, &[&["clippy"], &selection[..], &options[..]].concat())?;
+    }
     let mut test = workspace::cargo(root);
-    test.arg("test").args(selection).args(workspace::mutants_option());
+    test.arg("test").args(selection);
+    // A single package names a feature by its own name for the dependency.
+    test.args(workspace::has_mutants().then_some("--features=protocol/mutants"));
     let outcome = workspace::run(test.args(["--test", "cli", "omitted::"]));
     // The test has replaced the program that the scenarios run.
     workspace::run(&mut workspace::build_programs(root)).and(outcome)

@@ -77,13 +77,13 @@ pub(crate) fn without_features(package: &str) -> &str {
 pub(crate) fn whole(root: &Path, subcommand: &str) -> Command {
     let mut command = cargo(root);
     command.args([subcommand, "--workspace", "--locked"]);
-    command.args(mutants_option());
+    command.args(has_mutants().then_some(MUTANTS));
     command
 }
 
-/// Returns the option that compiles the known bugs, if this process belongs to `.ci/run`.
-pub(crate) fn mutants_option() -> Option<&'static str> {
-    std::env::var_os(WITH_MUTANTS).map(|_| MUTANTS)
+/// Whether builds contain the known bugs, because this process belongs to `.ci/run`.
+pub(crate) fn has_mutants() -> bool {
+    std::env::var_os(WITH_MUTANTS).is_some()
 }
 
 /// Builds all programs without optimization, and returns the path of the program of `package`.
