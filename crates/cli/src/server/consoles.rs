@@ -42,7 +42,7 @@ pub(super) struct NodeConsole {
 pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     let is_requested = values.has(CONSOLE.long) || values.has(CONSOLE_PORT.long);
     if is_requested && cfg!(not(feature = "console")) {
-        return Err(crate::omitted::error("--console", "console"));
+        return Err(crate::omitted::error("the console", "console"));
     }
     is_requested.then(|| console_url::port(values, CONSOLE_PORT.long)).transpose()
 }

@@ -6,8 +6,9 @@
 use std::fs;
 use std::io::{ErrorKind, Write};
 use std::path::Path;
+use std::process::Command;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use config::BrokerConfig;
 use storage::directories::{ClaimError, LOCK_FILE};
 use storage::disk::{DiskError, DiskErrorKind};
@@ -73,6 +74,9 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     let Parsed::Start(mut arguments) = arguments::parse("klamm server start", &arguments)? else {
         bail!("read its command line: it is not `klamm server start`");
     };
+    if arguments.console_port.is_some() {
+        check_console(program)?;
+    }
     let file = arguments.file.as_deref();
     arguments.file = file.map(|file| invocation.directory.join(file));
     let variables = invocation.variables.iter().cloned();
@@ -81,6 +85,15 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
         .collect();
     let disk = system::disk();
     system::block_on(start::check(&arguments, &variables, directory, disk.as_ref()))?
+}
+
+/// The program may have been replaced by a build without the feature `console`.
+fn check_console(program: &Path) -> Result<()> {
+    let help = Command::new(program).args(["console", "--help"]).output();
+    let help = help.with_context(|| format!("run {}", program.display()))?;
+    let errors = String::from_utf8_lossy(&help.stderr);
+    ensure!(help.status.success(), "run the console of {}: {}", program.display(), errors.trim());
+    Ok(())
 }
 
 /// Checks that no other process uses the log directories.

@@ -197,6 +197,7 @@ async fn prepare(
     }
     let name =
         host_name::advertised(&config.listeners, transport.host_name(), system.canonical_name);
+    let findings = Findings::default();
     let environment = Environment {
         disk,
         connections_max: system.connections_max,
@@ -211,8 +212,8 @@ async fn prepare(
         control,
         tls,
         loggers,
-        findings: Findings::default(),
-        schemas: super::validation::validator(&config),
+        schemas: super::validation::validator(&config, &findings),
+        findings,
         objects: config.remote_store.as_ref().map(|store| {
             objects::open(store.scheme, store.options.clone(), variables.iter().cloned().collect())
         }),

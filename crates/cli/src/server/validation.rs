@@ -13,6 +13,7 @@ use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
 
 use config::{BrokerConfig, SchemaValidation, SubjectRule};
+use context::findings::Findings;
 use context::schemas::{SchemaValidator, SchemaViolation, Verdict};
 use protocol::records::{RecordView, StoredRecords};
 use protocol::sync::lock;
@@ -54,7 +55,7 @@ struct PartCheck<'a> {
 
 /// None without a URL. Invalid settings do not prevent the start, because only topics with
 /// validation need them.
-pub(super) fn validator(config: &BrokerConfig) -> Option<Arc<dyn SchemaValidator>> {
+pub(super) fn validator(config: &BrokerConfig, _: &Findings) -> Option<Arc<dyn SchemaValidator>> {
     let settings = config.settings().schema_registry();
     settings.get("schema.registry.url")?;
     let registry = Registry::new(settings.iter());

@@ -6,19 +6,38 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use config::{BrokerConfig, SchemaValidation};
+use context::findings::{Finding, Findings, RaisedFinding};
 use context::schemas::{SchemaValidator, Verdict};
 use protocol::records::StoredRecords;
 
 const REASON: &str = "this broker was built without the feature `schemas`";
 
 #[derive(Debug)]
-struct Refusal;
+struct Refusal {
+    _finding: Option<RaisedFinding>,
+}
 
-pub(super) fn validator(config: &BrokerConfig) -> Option<Arc<dyn SchemaValidator>> {
-    if config.settings().schema_registry().contains_key("schema.registry.url") {
+pub(super) fn validator(
+    config: &BrokerConfig,
+    findings: &Findings,
+) -> Option<Arc<dyn SchemaValidator>> {
+    // With the URL, the broker looks to `cluster health` as if it could validate.
+    let has_url = config.settings().schema_registry().contains_key("schema.registry.url");
+    let finding = has_url.then(|| {
         tracing::warn!("cannot validate schemas: {REASON}");
-    }
-    Some(Arc::new(Refusal))
+        findings.raise(Finding {
+            check: "schema-validation-omitted",
+            is_critical: false,
+            message: format!(
+                "Broker {} was built without the feature `schemas`, so it accepts no record for a \
+                 topic that requires schemas.",
+                config.node.id
+            ),
+            next_step: "Install Klamm with that feature on the broker, and restart it.".into(),
+            partitions: Vec::new(),
+        })
+    });
+    Some(Arc::new(Refusal { _finding: finding }))
 }
 
 impl SchemaValidator for Refusal {

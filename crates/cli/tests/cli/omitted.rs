@@ -1,6 +1,7 @@
 //! The program without its default features. `cargo xtask ci --only node-alone` runs these tests.
 
 use crate::cluster::Cluster;
+use crate::node::process::Node;
 use crate::program::TestDirectory;
 
 #[test]
@@ -43,4 +44,12 @@ fn a_node_without_schemas_refuses_writes_only_to_a_validated_topic() {
     );
     assert!(ran.errors.contains("built without the feature `schemas`"), "{ran:?}");
     cluster.expect("get-offsets", "", "plain:0:1\nvalidated:0:0\n");
+}
+
+#[test]
+fn health_reports_a_node_that_has_a_registry_but_cannot_validate() {
+    let directory = TestDirectory::new("omitted-health", "unused");
+    let node = Node::start(&directory, &["confluent.schema.registry.url=http://127.0.0.1:1"]);
+    let ran = directory.klamm(&format!("cluster health --json -b {}", node.address));
+    assert!(ran.out.contains("schema-validation-omitted"), "{ran:?}");
 }

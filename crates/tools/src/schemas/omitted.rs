@@ -7,7 +7,8 @@ use client::{ConsumerRecord, Properties, Record};
 
 use super::Format;
 
-const REFUSAL: &str = "records with schemas need the feature `schemas`, which this build omits";
+const REFUSAL: &str = "records with schemas need the feature `schemas`, which this build omits; \
+                       install Klamm with its default features";
 
 #[derive(Debug)]
 pub(crate) struct Decoder;

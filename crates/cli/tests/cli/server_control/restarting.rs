@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener};
+use std::process::Command;
 
 use protocol::ErrorCode;
 use serde_json::Value;
@@ -168,6 +169,27 @@ fn a_node_goes_on_that_could_not_start_again() {
     fs::rename(folder.join("moved"), &data).unwrap();
     stage.server("restart").succeeded();
     assert_ne!(stage.nodes()[0]["pid"], pid);
+}
+
+#[test]
+fn a_node_with_a_console_goes_on_if_its_replaced_program_has_none() {
+    let stage = Stage::new("restart-without-console");
+    let program = stage.directory.path("installed");
+    // A file that this process writes could be held open by a fork of another test.
+    let install = |source: &str| {
+        let mut copy = Command::new("cp");
+        ran(copy.args(["--remove-destination", source]).arg(&program)).succeeded();
+    };
+    install(env!("CARGO_BIN_EXE_klamm"));
+    let mut start = stage.command("installed", &["server", "start", "--daemon"]);
+    start.args(["--console-port", "0"]);
+    start.args(FREE_PORTS.iter().flat_map(|key| ["--override", key]));
+    ran(start).succeeded();
+    let pid = stage.nodes()[0]["pid"].clone();
+    install("/bin/false");
+    let failed = stage.server("restart").failed();
+    assert!(failed.starts_with("restart node 1, which keeps running: run the console"), "{failed}");
+    assert_eq!(stage.nodes()[0]["pid"], pid);
 }
 
 #[test]
