@@ -183,7 +183,7 @@ fn a_node_with_a_console_goes_on_if_its_replaced_program_has_none() {
     install(env!("CARGO_BIN_EXE_klamm"));
     let mut start = stage.command("installed", &["server", "start", "--daemon"]);
     start.args(["--console-port", "0"]);
-    start.args(FREE_PORTS.iter().flat_map(|key| ["--override", key]));
+    start.args(["--override", FREE_PORTS]);
     ran(start).succeeded();
     let pid = stage.nodes()[0]["pid"].clone();
     install("/bin/false");

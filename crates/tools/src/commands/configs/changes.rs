@@ -84,9 +84,10 @@ fn split(text: &str, separator: char) -> Vec<&str> {
     pieces
 }
 
+/// Kafka's rule, except that the name of a logger, such as `broker::controller`, may contain `::`.
 fn is_name(name: &str) -> bool {
     let allowed = |each: char| each.is_ascii_alphanumeric() || "$._-".contains(each);
-    name.chars().all(allowed)
+    name.split("::").flat_map(str::chars).all(allowed)
 }
 
 #[cfg(test)]
@@ -96,6 +97,12 @@ mod tests {
     fn check(text: &str, expected: &[(&str, &str)]) {
         let expected = expected.iter().map(|(a, b)| (a.to_string(), b.to_string()));
         assert_eq!(pairs(text), Ok(expected.collect()), "{text}");
+    }
+
+    #[test]
+    fn the_name_of_a_logger_may_have_a_module_path() {
+        assert!(is_name("broker::controller"));
+        assert!(!is_name("broker:controller") && !is_name("broker:::controller"));
     }
 
     #[test]
