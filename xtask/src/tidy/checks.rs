@@ -27,7 +27,7 @@ fn commands(files: &[TrackedFile]) -> Vec<String> {
     commands.extend(
         ["cut", "disks", "network", "secure", "tier"].map(|mode| format!("chaos --{mode}")),
     );
-    let stages = ["library-API", "macOS-target", "portable-side"];
+    let stages = ["library-API", "macOS-target", "node-alone", "portable-side"];
     commands.extend(stages.map(|stage| format!("ci --only {stage}")));
     commands.extend(compat::names().map(|name| format!("compat {name}")));
     commands.extend(fuzz_targets.map(|target| format!("fuzz {target}")));
