@@ -174,8 +174,8 @@ impl Quorum {
             let log = open_log(&disk, &health, &options, &readable, durable, now).await?;
             check_end(&log, &options, checkpoints)?;
             if log.recovery_point() < durable {
-                // A crash has come between a truncation and its checkpoint, or this start has truncated
-                // the log. The next recovery must not trust what is appended from here on.
+                // A crash has come between a truncation and its checkpoint, or this start has
+                // truncated the log. The next recovery must not trust what is appended from now on.
                 let saved = checkpoints;
                 checkpoints.recovery_point = log.recovery_point();
                 checkpoints.save(disk.as_ref(), identity, &directory, saved).await?;

@@ -43,7 +43,9 @@ pub(crate) async fn accept<F: Future<Output = ()> + Send + 'static>(
             biased;
             Some(_) = tasks.join_next() => {}
             accepted = acceptor.accept() => match accepted {
-                Ok(connection) => _ = serve(connection, tasks.len()).map(|it| tasks.spawn_boxed(it)),
+                Ok(connection) => {
+                    _ = serve(connection, tasks.len()).map(|it| tasks.spawn_boxed(it));
+                }
                 Err(error) => {
                     warn!("accept a connection on {}: {error}", acceptor.local_address());
                     sleep(ACCEPT_BACKOFF).await;

@@ -37,8 +37,8 @@ pub(super) struct Cluster {
     pub(super) brokers: Vec<Node>,
 }
 
-/// By default, an idle controller writes two records per second. Replicating them would take most of
-/// the time of a test that waits for minutes.
+/// By default, an idle controller writes two records per second. Replicating them would take most
+/// of the time of a test that waits for minutes.
 pub(super) const FEW_IDLE_RECORDS: &str = "metadata.max.idle.interval.ms=10000";
 
 impl Cluster {
