@@ -50,6 +50,6 @@ fn a_node_without_schemas_refuses_writes_only_to_a_validated_topic() {
 fn health_reports_a_node_that_has_a_registry_but_cannot_validate() {
     let directory = TestDirectory::new("omitted-health", "unused");
     let node = Node::start(&directory, &["confluent.schema.registry.url=http://127.0.0.1:1"]);
-    let ran = directory.klamm(&format!("cluster health --json -b {}", node.address));
-    assert!(ran.out.contains("schema-validation-omitted"), "{ran:?}");
+    let ran = directory.klamm(&format!("cluster health --bootstrap-server {}", node.address));
+    assert!(ran.out.contains("built without the feature `schemas`"), "{ran:?}");
 }
