@@ -1,6 +1,6 @@
 //! The TLS options of the commands that use a REST API.
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 use security::ConfigMap;
 use terminal::arguments::{OptionSpec, Values};
 
@@ -24,5 +24,7 @@ pub(crate) fn tls_settings(values: &Values) -> Result<ConfigMap> {
 
 /// Reads a properties file with `ssl.*` keys.
 pub(crate) fn read_settings(path: &str) -> Result<ConfigMap> {
-    Ok(tools::cluster::file(path)?.into_iter().collect())
+    let context = || format!("read {path}");
+    let bytes = std::fs::read(path).with_context(context)?;
+    Ok(protocol::properties::parse_config(&bytes).with_context(context)?.into_iter().collect())
 }

@@ -26,7 +26,6 @@ mod container;
 mod failure;
 mod https;
 mod node_tools;
-mod omitted;
 mod platform;
 mod process;
 #[cfg(feature = "schemas")]

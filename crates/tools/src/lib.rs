@@ -13,6 +13,7 @@ mod json_fields;
 mod json_file;
 mod metrics_table;
 pub mod node_files;
+pub mod omitted;
 mod producing;
 pub mod schemas;
 mod single_value;

@@ -48,15 +48,15 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         #[cfg(feature = "connect")]
         Server::Worker(properties) => worker::run_with_properties(properties, &variables, out),
         #[cfg(not(feature = "connect"))]
-        Server::Worker(_) => Err(crate::omitted::error("a Connect worker", "connect")),
+        Server::Worker(_) => Err(tools::omitted::error("a Connect worker", "connect")),
         #[cfg(feature = "schemas")]
         Server::Registry(properties) => registry::run_with_properties(properties, &variables, out),
         #[cfg(not(feature = "schemas"))]
-        Server::Registry(_) => Err(crate::omitted::error("a schema registry", "schemas")),
+        Server::Registry(_) => Err(tools::omitted::error("a schema registry", "schemas")),
         #[cfg(feature = "console")]
         Server::Console(plan) => match console::exec(&plan, variables)? {},
         #[cfg(not(feature = "console"))]
-        Server::Console(_) => Err(crate::omitted::error("the console", "console")),
+        Server::Console(_) => Err(tools::omitted::error("the console", "console")),
     }
 }
 

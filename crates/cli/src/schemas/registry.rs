@@ -172,5 +172,5 @@ fn find_brokers(properties: &mut ConfigMap) -> Result<()> {
 
 #[cfg(not(feature = "zookeeper"))]
 fn brokers_in_zookeeper(_url: &str, _protocol: &str) -> Result<String> {
-    Err(crate::omitted::error(&format!("{ZOOKEEPER_KEY} without {SERVERS_KEY}"), "zookeeper"))
+    Err(tools::omitted::error(&format!("{ZOOKEEPER_KEY} without {SERVERS_KEY}"), "zookeeper"))
 }

@@ -91,8 +91,22 @@ pub(super) fn of_command_line(words: &[String]) -> Option<Vec<String>> {
 /// Reads the arguments behind `program`.
 ///
 /// # Errors
-/// When they are not arguments of this command.
+/// When they are not arguments of this command, or need a feature that this build omits. That also
+/// holds beside `--version`, with which a restart asks a program whether it accepts the arguments.
 pub(crate) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
+    parse_with(program, arguments, consoles::check_is_built)
+}
+
+/// Reads the arguments of another process, whose build may have more features.
+pub(super) fn parse_foreign(arguments: &[String]) -> Result<Parsed, UsageError> {
+    parse_with("klamm server start", arguments, |_| Ok(()))
+}
+
+fn parse_with(
+    program: &str,
+    arguments: &[String],
+    check_features: fn(&Values) -> anyhow::Result<()>,
+) -> Result<Parsed, UsageError> {
     let usage =
         || format!("usage: {program} [-daemon] [server.properties] [--override PROPERTY=VALUE]...");
     let error = |message: String| UsageError {
@@ -104,6 +118,7 @@ pub(crate) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, Usage
     if parsed.values.has("help") {
         return Ok(Parsed::Help(help_of_options(&usage(), ABOUT, OPTIONS)));
     }
+    check_features(&parsed.values).map_err(|cause| error(cause.to_string()))?;
     if parsed.values.has("version") {
         return Ok(Parsed::Version);
     }

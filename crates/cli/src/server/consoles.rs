@@ -40,11 +40,19 @@ pub(super) struct NodeConsole {
 
 /// The port of the console, if the options ask for one.
 pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
-    let is_requested = values.has(CONSOLE.long) || values.has(CONSOLE_PORT.long);
-    if is_requested && cfg!(not(feature = "console")) {
-        return Err(crate::omitted::error("the console", "console"));
+    is_requested(values).then(|| console_url::port(values, CONSOLE_PORT.long)).transpose()
+}
+
+/// Refuses options that ask for a console if this build has none.
+pub(super) fn check_is_built(values: &Values) -> Result<()> {
+    if is_requested(values) && cfg!(not(feature = "console")) {
+        return Err(tools::omitted::error("the console", "console"));
     }
-    is_requested.then(|| console_url::port(values, CONSOLE_PORT.long)).transpose()
+    Ok(())
+}
+
+fn is_requested(values: &Values) -> bool {
+    values.has(CONSOLE.long) || values.has(CONSOLE_PORT.long)
 }
 
 /// Starts the console of the test cluster in `directory`, and returns its URL. A console that is

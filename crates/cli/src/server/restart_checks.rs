@@ -5,6 +5,7 @@
 
 use std::fs;
 use std::io::{ErrorKind, Write};
+use std::os::unix::process::CommandExt;
 use std::path::Path;
 use std::process::Command;
 
@@ -71,12 +72,10 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     let texts = texts.collect::<Option<Vec<_>>>();
     let arguments = texts.as_deref().and_then(arguments::of_command_line);
     let arguments = arguments.context("read its command line: it is not `klamm server start`")?;
-    let Parsed::Start(mut arguments) = arguments::parse("klamm server start", &arguments)? else {
+    let Parsed::Start(mut arguments) = arguments::parse_foreign(&arguments)? else {
         bail!("read its command line: it is not `klamm server start`");
     };
-    if arguments.console_port.is_some() {
-        check_console(program)?;
-    }
+    check_arguments(invocation)?;
     let file = arguments.file.as_deref();
     arguments.file = file.map(|file| invocation.directory.join(file));
     let variables = invocation.variables.iter().cloned();
@@ -87,12 +86,18 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     system::block_on(start::check(&arguments, &variables, directory, disk.as_ref()))?
 }
 
-/// The program may have been replaced by a build without the feature `console`.
-fn check_console(program: &Path) -> Result<()> {
-    let help = Command::new(program).args(["console", "--help"]).output();
-    let help = help.with_context(|| format!("run {}", program.display()))?;
-    let errors = String::from_utf8_lossy(&help.stderr);
-    ensure!(help.status.success(), "run the console of {}: {}", program.display(), errors.trim());
+/// Asks the program whether it accepts its arguments. It may have been replaced by an older release
+/// or by a build with fewer features. With `--version`, it exits after parsing them.
+fn check_arguments(invocation: &Invocation) -> Result<()> {
+    let mut command = Command::new(&invocation.program);
+    if let Some((name, arguments)) = invocation.arguments.split_first() {
+        command.arg0(name).args(arguments);
+    }
+    let context = || format!("run {} with the node's arguments", invocation.program.display());
+    let output = command.arg("--version").output().with_context(context)?;
+    let errors = String::from_utf8_lossy(&output.stderr);
+    let reason = errors.lines().last().map_or_else(|| output.status.to_string(), str::to_owned);
+    ensure!(output.status.success(), "{}: {reason}", context());
     Ok(())
 }
 

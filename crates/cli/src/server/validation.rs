@@ -7,7 +7,7 @@
 //! - A look-up outlasts the request that began it, so a slow registry fills the cache too.
 
 use std::collections::HashMap;
-use std::pin::{Pin, pin};
+use std::pin::pin;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, Weak};
 use std::time::{Duration, Instant};
@@ -15,6 +15,7 @@ use std::time::{Duration, Instant};
 use config::{BrokerConfig, SchemaValidation, SubjectRule};
 use context::findings::Findings;
 use context::schemas::{SchemaValidator, SchemaViolation, Verdict};
+use net::BoxFuture;
 use protocol::records::{RecordView, StoredRecords};
 use protocol::sync::lock;
 use schema::formats::Frame;
@@ -69,7 +70,7 @@ impl SchemaValidator for Validator {
         topic: &'a str,
         rules: SchemaValidation,
         records: StoredRecords<'a>,
-    ) -> Pin<Box<dyn Future<Output = Verdict> + Send + 'a>> {
+    ) -> BoxFuture<'a, Verdict> {
         let mut checks =
             [(Part::Key, rules.key), (Part::Value, rules.value)].map(|(part, rule)| {
                 Some(PartCheck {

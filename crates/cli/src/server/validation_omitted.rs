@@ -2,12 +2,12 @@
 //!
 //! Invariant: a topic that validates its records accepts none on this broker.
 
-use std::pin::Pin;
 use std::sync::Arc;
 
 use config::{BrokerConfig, SchemaValidation};
 use context::findings::{Finding, Findings, RaisedFinding};
 use context::schemas::{SchemaValidator, Verdict};
+use net::BoxFuture;
 use protocol::records::StoredRecords;
 
 const REASON: &str = "this broker was built without the feature `schemas`";
@@ -46,7 +46,7 @@ impl SchemaValidator for Refusal {
         _: &'a str,
         _: SchemaValidation,
         _: StoredRecords<'a>,
-    ) -> Pin<Box<dyn Future<Output = Verdict> + Send + 'a>> {
+    ) -> BoxFuture<'a, Verdict> {
         Box::pin(async { Err(REASON.to_owned()) })
     }
 }

@@ -72,7 +72,7 @@ macro_rules! optional {
             #[cfg(not(feature = $feature))]
             grammar: Grammar::of_options(concat!("This build omits `", $feature, "`."), &[]),
             #[cfg(not(feature = $feature))]
-            run: |call, _| Err(crate::omitted::error(&call.program, $feature)),
+            run: |call, _| Err(tools::omitted::error(&call.program, $feature)),
         }
     };
 }

@@ -3,8 +3,8 @@
 //! Not the job of this module: when they are called (`rebalance`).
 
 use std::collections::BTreeMap;
-use std::pin::Pin;
 
+use net::BoxFuture;
 use protocol::Uuid;
 
 use super::committer::{Committer, Owned};
@@ -157,8 +157,6 @@ impl Rebalance {
         self.owned.partitions.get(partition).cloned().ok_or_else(|| not_assigned(partition))
     }
 }
-
-pub(super) type BoxFuture<'a, T> = Pin<Box<dyn Future<Output = T> + Send + 'a>>;
 
 /// A method of [`RebalanceListener`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

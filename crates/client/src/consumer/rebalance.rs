@@ -12,13 +12,14 @@ use std::future::poll_fn;
 use std::task::{Context, Poll, ready};
 use std::time::Duration;
 
+use net::BoxFuture;
 use protocol::Collect;
 use sync_wrapper::SyncWrapper;
 use tokio::sync::{oneshot, watch};
 use tokio::time::Instant;
 
 use super::committer::{Committer, is_void};
-use super::listener::{BoxFuture, BoxedListener, Callback, Rebalance, RebalanceListener};
+use super::listener::{BoxedListener, Callback, Rebalance, RebalanceListener};
 use super::settings::GroupSettings;
 use super::steps::{self, Step};
 use super::{Consumer, OffsetStore};

@@ -2,9 +2,9 @@
 //! starts the node implements it, so the broker depends on no schema format.
 
 use std::fmt;
-use std::pin::Pin;
 
 use config::SchemaValidation;
+use net::BoxFuture;
 use protocol::records::StoredRecords;
 
 /// A record that its topic refuses.
@@ -25,5 +25,5 @@ pub trait SchemaValidator: fmt::Debug + Send + Sync {
         topic: &'a str,
         rules: SchemaValidation,
         records: StoredRecords<'a>,
-    ) -> Pin<Box<dyn Future<Output = Verdict> + Send + 'a>>;
+    ) -> BoxFuture<'a, Verdict>;
 }

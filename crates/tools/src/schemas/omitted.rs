@@ -2,13 +2,14 @@
 
 use std::borrow::Cow;
 
-use anyhow::{Error, Result, bail, ensure};
+use anyhow::{Error, Result, ensure};
 use client::{ConsumerRecord, Properties, Record};
 
 use super::Format;
 
-const REFUSAL: &str = "records with schemas need the feature `schemas`, which this build omits; \
-                       install Klamm with its default features";
+fn refusal() -> Error {
+    crate::omitted::error("a record format with a schema", "schemas")
+}
 
 #[derive(Debug)]
 pub(crate) struct Decoder;
@@ -24,7 +25,7 @@ pub(crate) fn is_registry_failure(_: &Error) -> bool {
 
 impl Decoder {
     pub(crate) fn configure(_: &Properties, has_key: bool, has_value: bool) -> Result<Self> {
-        ensure!(!has_key && !has_value, REFUSAL);
+        ensure!(!has_key && !has_value, refusal());
         Ok(Self)
     }
 
@@ -35,7 +36,7 @@ impl Decoder {
 
 impl GivenSchema {
     pub(crate) fn read_all(_: Format, _: &Properties, _has_key: bool) -> Result<Vec<Self>> {
-        bail!(REFUSAL)
+        Err(refusal())
     }
 
     pub(crate) async fn into_encoder(self) -> Result<Encoder> {

@@ -59,7 +59,7 @@ impl TokenSource {
         if self.is_due() {
             let (files, transport) = (Arc::clone(&self.files), Arc::clone(transport));
             let fetcher = Fetcher { files, transport, timers: timers.clone() };
-            let refreshed = crate::spawn(Arc::clone(self).refresh(fetcher));
+            let refreshed = tokio::spawn(Arc::clone(self).refresh(fetcher));
             let has_token = self.valid_token().is_some();
             tokio::select! {
                 biased;

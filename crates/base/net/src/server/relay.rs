@@ -73,7 +73,7 @@ pub fn release_wakeups() {
     let next = lock(&first.0).take_next();
     next.into_iter().for_each(Waker::wake);
     // Other workers cannot steal the task that was woken last, so an empty one takes its place.
-    crate::spawn(async {});
+    tokio::spawn(async {});
 }
 
 impl Task {

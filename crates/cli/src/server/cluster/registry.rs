@@ -26,7 +26,7 @@ pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     let port = values.number(REGISTRY_PORT.long).map_err(anyhow::Error::msg)?;
     let port = port.or_else(|| values.has(REGISTRY.long).then_some(8081));
     if port.is_some() && cfg!(not(feature = "schemas")) {
-        return Err(crate::omitted::error("a schema registry", "schemas"));
+        return Err(tools::omitted::error("a schema registry", "schemas"));
     }
     Ok(port)
 }

@@ -54,6 +54,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let path = directory_of(&values);
     let id = id.as_deref().map(node_id).transpose()?;
     let plan = Plan::of(&values)?;
+    consoles::check_is_built(&values)?;
     let console_port = consoles::requested_port(&values)?;
     let registry_port = registry::requested_port(&values)?;
     let found = match id {

@@ -172,8 +172,8 @@ fn a_node_goes_on_that_could_not_start_again() {
 }
 
 #[test]
-fn a_node_with_a_console_goes_on_if_its_replaced_program_has_none() {
-    let stage = Stage::new("restart-without-console");
+fn a_node_goes_on_if_its_replaced_program_refuses_its_arguments() {
+    let stage = Stage::new("restart-refused-arguments");
     let program = stage.directory.path("installed");
     // A file that this process writes could be held open by a fork of another test.
     let install = |source: &str| {
@@ -182,13 +182,13 @@ fn a_node_with_a_console_goes_on_if_its_replaced_program_has_none() {
     };
     install(env!("CARGO_BIN_EXE_klamm"));
     let mut start = stage.command("installed", &["server", "start", "--daemon"]);
-    start.args(["--console-port", "0"]);
     start.args(["--override", FREE_PORTS]);
     ran(start).succeeded();
     let pid = stage.nodes()[0]["pid"].clone();
     install("/bin/false");
     let failed = stage.server("restart").failed();
-    assert!(failed.starts_with("restart node 1, which keeps running: run the console"), "{failed}");
+    assert!(failed.starts_with("restart node 1, which keeps running: run "), "{failed}");
+    assert!(failed.contains("with the node's arguments: exit status: 1"), "{failed}");
     assert_eq!(stage.nodes()[0]["pid"], pid);
 }
 

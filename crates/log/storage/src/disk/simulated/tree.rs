@@ -10,6 +10,7 @@
 //! Invariants:
 //! - The root is always there.
 //! - A node has a place if, and only if, a current name leads to it.
+//! - A node exists while a current name, a durable name or an unsynced change refers to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Component, Path, PathBuf};
@@ -34,6 +35,7 @@ pub(super) struct Tree {
 #[derive(Debug, Clone)]
 struct Node {
     place: Option<Slot>,
+    references: usize,
     kind: NodeKind,
 }
 
@@ -64,7 +66,8 @@ const ROOT: NodeId = NodeId(0);
 
 impl Tree {
     pub(super) fn new() -> Self {
-        let root = Node { place: None, kind: NodeKind::Directory(Directory::default()) };
+        let kind = NodeKind::Directory(Directory::default());
+        let root = Node { place: None, references: 1, kind };
         Self { nodes: BTreeMap::from([(ROOT, root)]), nodes_created: 1, unsynced: Vec::new() }
     }
 
@@ -164,15 +167,8 @@ impl Tree {
             }
         }
         self.unsynced = left.into_iter().rev().collect();
-        let mut released = Vec::new();
         for change in durable.into_iter().rev() {
-            released.extend(change.0.iter().flat_map(|(slot, node)| [Some(slot.directory), *node]));
-            released.extend(change.slots().map(|slot| self.durable_entry(slot)));
-            self.make_durable(change);
-        }
-        // A sweep visits every node, so skip it if each node that lost a reference has a name.
-        if released.into_iter().flatten().any(|node| self.path(node).is_none()) {
-            self.sweep();
+            self.make_durable(&change);
         }
         Ok(())
     }
@@ -182,21 +178,24 @@ impl Tree {
     pub(super) fn crash(&mut self, random: &mut SplitMix64) {
         let kept = random.below(self.unsynced.len() as u64 + 1) as usize;
         let unsynced = std::mem::take(&mut self.unsynced);
-        for change in unsynced.into_iter().take(kept) {
-            self.make_durable(change);
-        }
+        unsynced[..kept].iter().for_each(|change| self.make_durable(change));
+        let mut released: Vec<_> = unsynced[kept..].iter().flat_map(Change::nodes).collect();
+        let mut retained = Vec::new();
         for node in self.nodes.values_mut() {
             node.place = None;
             if let NodeKind::Directory(directory) = &mut node.kind {
+                released.extend(directory.current.values());
+                retained.extend(directory.durable.values());
                 directory.current = directory.durable.clone();
             }
         }
-        self.sweep();
+        retained.into_iter().for_each(|node| self.retain(node));
+        self.release(released);
         let mut directories = vec![ROOT];
         while let Some(directory) = directories.pop() {
             for (name, node) in self.directory_mut(directory).current.clone() {
                 let slot = Slot { directory, name };
-                let found = self.nodes.get_mut(&node).expect("swept by the same names");
+                let found = self.nodes.get_mut(&node).expect("a name refers to it");
                 found.place = Some(slot);
                 match &mut found.kind {
                     NodeKind::File(content) => content.crash(random),
@@ -296,58 +295,56 @@ impl Tree {
     fn create(&mut self, slot: Slot, kind: NodeKind) -> NodeId {
         let node = NodeId(self.nodes_created);
         self.nodes_created += 1;
-        self.nodes.insert(node, Node { place: None, kind });
+        self.nodes.insert(node, Node { place: None, references: 0, kind });
         self.change(Change(vec![(slot, Some(node))]));
         node
     }
 
     fn change(&mut self, change: Change) {
+        change.nodes().for_each(|node| self.retain(node));
+        let mut released = Vec::new();
         for (slot, node) in &change.0 {
-            let previous = match node {
-                Some(node) => {
-                    self.directory_mut(slot.directory).current.insert(slot.name.clone(), *node)
-                }
-                None => self.directory_mut(slot.directory).current.remove(&slot.name),
-            };
+            let names = &mut self.directory_mut(slot.directory).current;
+            let previous = set_name(names, &slot.name, *node);
+            released.extend(previous);
             if let Some(previous) = previous.and_then(|previous| self.nodes.get_mut(&previous)) {
                 previous.place = None;
             }
             if let Some(node) = node.and_then(|node| self.nodes.get_mut(&node)) {
                 node.place = Some(slot.clone());
+                node.references += 1;
             }
         }
         self.unsynced.push(change);
+        self.release(released);
     }
 
-    fn make_durable(&mut self, change: Change) {
-        for (slot, node) in change.0 {
-            let directory = self.directory_mut(slot.directory);
-            match node {
-                Some(node) => directory.durable.insert(slot.name, node),
-                None => directory.durable.remove(&slot.name),
-            };
+    /// Applies a change that has been taken out of `unsynced` to the durable names.
+    fn make_durable(&mut self, change: &Change) {
+        let mut released: Vec<_> = change.nodes().collect();
+        for (slot, node) in &change.0 {
+            let names = &mut self.directory_mut(slot.directory).durable;
+            released.extend(set_name(names, &slot.name, *node));
+            node.iter().for_each(|node| self.retain(*node));
         }
+        self.release(released);
     }
 
-    /// Drops the nodes that are not reached now and would not be after a crash.
-    fn sweep(&mut self) {
-        let mut is_reached = vec![false; self.nodes_created as usize];
-        let mut open = vec![ROOT];
-        let changes = self.unsynced.iter().flat_map(|change| &change.0);
-        for (slot, node) in changes {
-            open.push(slot.directory);
-            open.extend(node);
-        }
-        while let Some(node) = open.pop() {
-            if std::mem::replace(&mut is_reached[node.0 as usize], true) {
-                continue;
-            }
-            if let Ok(directory) = self.directory(node) {
-                open.extend(directory.current.values());
-                open.extend(directory.durable.values());
+    fn retain(&mut self, node: NodeId) {
+        self.nodes.get_mut(&node).expect("the caller holds a reference").references += 1;
+    }
+
+    /// Drops one reference to each node, and removes the nodes that have none left.
+    fn release(&mut self, mut released: Vec<NodeId>) {
+        while let Some(id) = released.pop() {
+            let node = self.nodes.get_mut(&id).expect("the caller holds a reference");
+            node.references -= 1;
+            if node.references == 0
+                && let Some(Node { kind: NodeKind::Directory(names), .. }) = self.nodes.remove(&id)
+            {
+                released.extend(names.current.values().chain(names.durable.values()));
             }
         }
-        self.nodes.retain(|node, _| is_reached[node.0 as usize]);
     }
 
     /// The slot of a path whose directory exists.
@@ -361,11 +358,6 @@ impl Tree {
     fn entry(&self, slot: &Slot) -> Option<NodeId> {
         let directory = self.directory(slot.directory).ok()?;
         directory.current.get(&slot.name).copied()
-    }
-
-    fn durable_entry(&self, slot: &Slot) -> Option<NodeId> {
-        let directory = self.directory(slot.directory).ok()?;
-        directory.durable.get(&slot.name).copied()
     }
 
     /// A node with all directories it is in.
@@ -393,6 +385,23 @@ impl Tree {
 impl Change {
     fn slots(&self) -> impl Iterator<Item = &Slot> {
         self.0.iter().map(|(slot, _)| slot)
+    }
+
+    /// The nodes that the change refers to.
+    fn nodes(&self) -> impl Iterator<Item = NodeId> {
+        self.0.iter().flat_map(|(slot, node)| [Some(slot.directory), *node]).flatten()
+    }
+}
+
+/// Points `name` to `node`, or removes the name. Returns the node that the name led to before.
+fn set_name(
+    names: &mut BTreeMap<String, NodeId>,
+    name: &str,
+    node: Option<NodeId>,
+) -> Option<NodeId> {
+    match node {
+        Some(node) => names.insert(name.to_owned(), node),
+        None => names.remove(name),
     }
 }
 

@@ -1,9 +1,9 @@
-//! The refusal of a product that this build omits. Cargo.toml lists the features.
+//! The refusal of a product that this build omits. The program's manifest lists the features.
 
 use anyhow::{Error, anyhow};
 
 /// The error for `subject`, such as a command or an option, in a build without `feature`.
-pub(crate) fn error(subject: &str, feature: &str) -> Error {
+pub fn error(subject: &str, feature: &str) -> Error {
     anyhow!(
         "{subject} needs the feature `{feature}`, which this build omits; install Klamm with its \
          default features, or add `{feature}` to --features"
