@@ -96,9 +96,9 @@ fn parse(arguments: &[String]) -> Result<(Vec<&'static Row>, Vec<&str>)> {
     Ok((rows.collect(), revisions))
 }
 
-/// Measures the README's commands. `cargo build` compiles the same code as `cargo run`.
+/// Measures the README's commands. `cargo build --bin klamm` compiles the same code as `cargo run`.
 fn build_and_test(checkout: &Checkout, column: &mut Column) -> Result<()> {
-    let build = checkout.time("build")?;
+    let build = checkout.time("build --bin klamm")?;
     column.add_times("cargo build", build);
     let compile = checkout.time("test --no-run")?;
     column.add_times("then cargo test: compile", compile);

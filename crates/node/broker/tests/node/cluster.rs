@@ -142,7 +142,7 @@ impl Machines {
         let file = format!(
             "process.roles={role}\nnode.id={id}\nlog.dirs=/data\n\
              listeners={listener}://{}:1\ncontroller.listener.names=CONTROLLER\n\
-             controller.quorum.bootstrap.servers={}:1\n{keys}",
+             controller.quorum.bootstrap.servers={}:1\n{FEW_IDLE_RECORDS}\n{keys}",
             address(id),
             address(CONTROLLER)
         );

@@ -60,6 +60,10 @@ use storage::disk::simulated::{Fault, Operation, SimulatedDisk};
 use storage::disk::{Disk, DiskErrorKind};
 use tokio::time::Instant;
 
+/// By default, an idle controller writes two records per second. Replicating them would take most
+/// of the time of a test that waits for minutes.
+const FEW_IDLE_RECORDS: &str = "metadata.max.idle.interval.ms=10000";
+
 /// Starts a node whose configuration has these keys on top.
 async fn start(disk: &Arc<SimulatedDisk>, overrides: &[&str]) -> Result<Node, StartError> {
     // Another life, with other ids.
@@ -78,7 +82,8 @@ async fn start_with(
 }
 
 async fn start_in(environment: Environment, overrides: &[&str]) -> Result<Node, StartError> {
-    let overrides: Vec<_> = overrides.iter().map(|text| (*text).to_owned()).collect();
+    let overrides = [FEW_IDLE_RECORDS].iter().chain(overrides);
+    let overrides: Vec<_> = overrides.map(|text| (*text).to_owned()).collect();
     let sources = Sources {
         base: Base::Standalone(Path::new("/data")),
         environment: &[],

@@ -37,17 +37,12 @@ pub(super) struct Cluster {
     pub(super) brokers: Vec<Node>,
 }
 
-/// By default, an idle controller writes two records per second. Replicating them would take most
-/// of the time of a test that waits for minutes.
-pub(super) const FEW_IDLE_RECORDS: &str = "metadata.max.idle.interval.ms=10000";
-
 impl Cluster {
     pub(super) async fn start(keys: &str) -> Self {
         let machines = Machines::new(3).await;
         // Brokers that cannot be heard are not given up earlier than with Kafka.
         let session = "broker.session.timeout.ms=9000";
-        let controller_keys = format!("{session}\n{FEW_IDLE_RECORDS}");
-        let controller = machines.start(CONTROLLER, &controller_keys).await.unwrap();
+        let controller = machines.start(CONTROLLER, session).await.unwrap();
         let mut brokers = Vec::new();
         for id in 1..=3 {
             brokers.push(machines.start(id, keys).await.unwrap());

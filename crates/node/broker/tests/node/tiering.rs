@@ -7,7 +7,7 @@ mod metadata_topic;
 
 use super::cluster::{CONTROLLER, Machines, SECOND, create_replicated};
 use super::replicated::away::{append_in_transaction, end_transaction};
-use super::replicated::{Cluster, FEW_IDLE_RECORDS, append_to, configure, replica};
+use super::replicated::{Cluster, append_to, configure, replica};
 use super::scrubbing::findings;
 use super::*;
 use controller::testing::pass;
@@ -40,8 +40,7 @@ impl Cluster {
         let keys = format!(
             "{KEYS}rlmm.config.remote.log.metadata.topic.replication.factor={broker_count}\n{keys}"
         );
-        let controller_keys = format!("{FEW_IDLE_RECORDS}\n{keys}");
-        let controller = machines.start(CONTROLLER, &controller_keys).await.unwrap();
+        let controller = machines.start(CONTROLLER, &keys).await.unwrap();
         let mut brokers = Vec::new();
         for id in 1..=broker_count {
             brokers.push(machines.start(id, &keys).await.unwrap());
