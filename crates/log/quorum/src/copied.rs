@@ -16,6 +16,7 @@ use protocol::time::Now;
 use raft::{Effect, OffsetAndEpoch, RetainedSnapshot, Role};
 use storage::disk;
 use storage::log::AppendError;
+use storage::log::SavedKind;
 
 use crate::copying::{Copied, CopyError, Fetcher, LogAnswer};
 use crate::error::QuorumError;
@@ -186,7 +187,7 @@ impl QuorumTask {
     /// Saves the records first: if another voter was rolled back, they may have been committed.
     async fn cut(&self, to: Offset, now: Now) -> Result<(), QuorumError> {
         let log = &self.replica.log;
-        if let Some(saved) = log.truncate_and_save(to, false, now.wall_ms).await? {
+        if let Some(saved) = log.truncate_and_save(to, SavedKind::Unconfirmed, now.wall_ms).await? {
             self.replica.truncated.send_replace(saved);
         }
         self.replica.save_checkpoints().await?;

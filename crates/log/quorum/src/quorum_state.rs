@@ -10,6 +10,7 @@
 //! Version 0 belongs to `kraft.version` 0, version 1 to later ones. Unknown fields are ignored.
 //! Klamm adds `"klammRecovering":true` while a controller fetches a log that it may have lost,
 //! and `"klammNew":true` while it has an empty log and has neither voted nor heard of a leader.
+//! `"klammWasSoleVoter":true` marks the former sole voter until its new voters have a leader.
 
 use std::path::Path;
 
@@ -22,6 +23,7 @@ use thiserror::Error;
 
 const RECOVERING: &str = "klammRecovering";
 const NEW: &str = "klammNew";
+const WAS_SOLE_VOTER: &str = "klammWasSoleVoter";
 
 /// The contents of the file.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -72,19 +74,23 @@ impl QuorumState {
             KraftVersion::Zero => None,
             KraftVersion::One => Some(directory_id(&value)?).filter(|id| !id.is_zero()),
         };
+        let leader_id = known(small_number(&value, "leaderId")?);
+        let voter_ids = match kraft_version {
+            KraftVersion::Zero => voter_ids(&value)?,
+            KraftVersion::One => Vec::new(),
+        };
         Ok(Self {
             election: ElectionState {
                 epoch: LeaderEpoch(epoch),
-                leader_id: known(small_number(&value, "leaderId")?),
+                leader_id,
                 voted: voted.map(|id| ReplicaKey { id, directory_id }),
                 is_recovering: value.get(RECOVERING) == Some(&Value::Bool(true)),
                 is_new: value.get(NEW) == Some(&Value::Bool(true)),
+                was_sole_voter: leader_id.is_some_and(|id| voter_ids == [id])
+                    || value.get(WAS_SOLE_VOTER) == Some(&Value::Bool(true)),
             },
             kraft_version,
-            voter_ids: match kraft_version {
-                KraftVersion::Zero => voter_ids(&value)?,
-                KraftVersion::One => Vec::new(),
-            },
+            voter_ids,
         })
     }
 
@@ -113,9 +119,11 @@ impl QuorumState {
                 )
             }
         };
-        for (name, is_set) in
-            [(RECOVERING, self.election.is_recovering), (NEW, self.election.is_new)]
-        {
+        for (name, is_set) in [
+            (RECOVERING, self.election.is_recovering),
+            (NEW, self.election.is_new),
+            (WAS_SOLE_VOTER, self.election.was_sole_voter && self.election.leader_id.is_none()),
+        ] {
             if is_set {
                 text.insert_str(text.len() - 1, &format!(",\"{name}\":true"));
             }

@@ -19,6 +19,9 @@ pub struct ElectionState {
     /// Whether this replica started with an empty log, and has neither voted nor heard of a leader
     /// since. It does not know yet whether the quorum is new or its log was lost.
     pub is_new: bool,
+    /// Whether the last leader was the only voter of a static quorum, and no other voter has any of
+    /// its records.
+    pub was_sole_voter: bool,
 }
 
 impl ElectionState {
@@ -29,5 +32,6 @@ impl ElectionState {
         voted: None,
         is_recovering: false,
         is_new: false,
+        was_sole_voter: false,
     };
 }

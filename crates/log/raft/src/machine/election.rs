@@ -198,6 +198,8 @@ impl Raft {
         };
         votes.record(voter_id, is_granted);
         let votes = votes.clone();
+        // A voter with records denies a candidate that claims an empty log.
+        self.election.was_sole_voter &= is_granted;
         if self.is_new {
             self.count_first_pre_votes(context, &votes);
         } else if votes.are_enough(self.voters()) {

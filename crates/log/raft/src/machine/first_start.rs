@@ -9,6 +9,8 @@
 //! - Any sign of an earlier leader starts a [recovery](super::recovery).
 //! - It stands for election only if no voter denies its pre-vote, and waits an election timeout for
 //!   silent voters. Emptied voters therefore start no new log beside a voter that they can reach.
+//! - A sole voter that has been given other voters claims an empty log until one of them denies its
+//!   vote, or a leader is elected. They never had a record, so they have lost none.
 
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::mutant;
@@ -17,6 +19,7 @@ use super::Raft;
 use crate::context::Context;
 use crate::messages::Vote;
 use crate::role::RoleState;
+use crate::snapshot_id::OffsetAndEpoch;
 use crate::voters::KraftVersion;
 use crate::votes::Votes;
 
@@ -38,6 +41,16 @@ impl Raft {
             && context.log.end().offset == Offset::ZERO
             && (self.election.epoch == LeaderEpoch(0) || was_new)
             && !needs_every_voter
+    }
+
+    /// The log end in this replica's Vote requests. A shorter log than the true one can only cost
+    /// votes, so the claim is safe.
+    pub(super) fn claimed_log_end(&self, context: &Context<'_>) -> OffsetAndEpoch {
+        mutant!(new_voters_abstain_beside_a_sole_voter { return context.log.end() });
+        match self.election.was_sole_voter {
+            true => OffsetAndEpoch { offset: Offset::ZERO, epoch: LeaderEpoch(0) },
+            false => context.log.end(),
+        }
     }
 
     /// Only a leader writes records, so a candidate that has any proves that there was one.

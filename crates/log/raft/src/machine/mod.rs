@@ -106,6 +106,10 @@ impl Raft {
             _ if is_observer => ElectionState { leader_id: None, ..election },
             _ => election,
         };
+        // A broker's file, or a copy of the sole voter's, has the same contents.
+        let is_own = replica.election.leader_id.is_none_or(|id| id == replica.local.key.id);
+        let was_sole_voter = election.was_sole_voter && is_own && !is_observer;
+        let election = ElectionState { was_sole_voter, ..election };
         Self {
             local: replica.local,
             is_observer,
@@ -141,6 +145,11 @@ impl Raft {
         let deadline_ms = now_ms + self.random.below(self.timeouts.election_ms);
         match self.election.leader_id {
             _ if self.is_only_voter() && !self.abstains() => self.stand_for_election(context),
+            // The new voters must not hear of a leader, or they would abstain.
+            Some(_) if self.election.was_sole_voter => {
+                self.become_unattached(self.next_epoch(), now_ms);
+                self.role = RoleState::Unattached { deadline_ms: now_ms };
+            }
             // Followers that hear of the restart elect another leader at once. This one may have
             // lost the last records that it wrote in the epoch, and must not write others there.
             Some(leader_id) if leader_id == self.local.key.id => {
@@ -359,7 +368,11 @@ impl Raft {
     fn set_election(&mut self, election: ElectionState) {
         self.is_new &= election.voted.is_none();
         let (is_recovering, is_new) = (self.abstains(), self.is_new);
-        let election = ElectionState { is_recovering, is_new, ..election };
+        let has_new_leader = election.leader_id.is_some()
+            && (election.epoch, election.leader_id)
+                != (self.election.epoch, self.election.leader_id);
+        let was_sole_voter = self.election.was_sole_voter && !has_new_leader;
+        let election = ElectionState { is_recovering, is_new, was_sole_voter, ..election };
         if election == self.election {
             return;
         }

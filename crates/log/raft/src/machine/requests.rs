@@ -63,7 +63,7 @@ impl Raft {
                         epoch,
                         candidate: self.local.key,
                         voter: Some(voter.key),
-                        log_end: context.log.end(),
+                        log_end: self.claimed_log_end(context),
                         is_pre_vote: matches!(self.role, RoleState::Prospective { .. }),
                     })
                 })
