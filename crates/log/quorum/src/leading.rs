@@ -108,13 +108,19 @@ impl Quorum {
         let mut deadline = pin!(sleep(fetch.wait));
         let (mut status, mut log_end) = (self.status(), self.log_end.clone());
         let is_voter = self.note_fetch(fetch, now).await?;
+        let mut has_waited = false;
         loop {
             status.mark_unchanged();
             log_end.mark_unchanged();
-            let part = self.part_for(fetch, now).await?;
+            let part = self.part_for(fetch, now).await;
+            if !has_waited && part.as_ref().map_or(true, LogPart::has_data) {
+                self.replica.note_catch_up(fetch.observer.map(|key| key.id), fetch.offset);
+            }
+            let part = part?;
             if part.is_news_for(fetch) {
                 return Ok(part);
             }
+            has_waited = true;
             select! {
                 biased;
                 changed = status.changed() => if changed.is_err() {
@@ -245,6 +251,10 @@ impl ObserverFetch {
 }
 
 impl LogPart {
+    const fn has_data(&self) -> bool {
+        matches!(self.content, LogContent::Records(_) | LogContent::Snapshot(_))
+    }
+
     fn is_news_for(&self, fetch: &ObserverFetch) -> bool {
         let has_content = !matches!(self.content, LogContent::Nothing);
         has_content || fetch.high_watermark.is_some_and(|known| self.high_watermark > Some(known))

@@ -18,7 +18,7 @@ use protocol::time::Now;
 use raft::{Context, OffsetAndEpoch, Raft, ReplicaKey, SnapshotSchedule};
 use storage::disk::{Disk, DiskError};
 use storage::log::{Log, LogError};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 use tokio::time::Instant;
 
 use crate::checkpoints::Checkpoints;
@@ -34,6 +34,8 @@ pub(crate) struct LocalReplica {
     state: Mutex<State>,
     /// The directory with the records of the latest truncation.
     pub(crate) truncated: watch::Sender<PathBuf>,
+    /// Asks for the files to be verified.
+    pub(crate) scrub_requested: Notify,
     /// Held while snapshots are written or removed: files renamed to `.deleted`, with the time at
     /// which they are removed.
     pub(crate) upkeep: tokio::sync::Mutex<Vec<(i64, PathBuf)>>,
@@ -54,6 +56,8 @@ pub(crate) struct State {
     pub(crate) is_anonymous: bool,
     /// The number of flushes, and their total duration.
     pub(crate) flushes: (u64, Duration),
+    /// The replica id and the offset of the latest fetch that did not have to wait for data.
+    pub(crate) last_catch_up: Option<(Option<i32>, Offset)>,
     /// As they were last written down.
     saved: Checkpoints,
 }
@@ -73,6 +77,7 @@ impl State {
             is_held_up: false,
             is_anonymous: false,
             flushes: (0, Duration::ZERO),
+            last_catch_up: None,
             saved,
         }
     }
@@ -91,6 +96,7 @@ impl LocalReplica {
             log,
             state: Mutex::new(state),
             truncated: watch::Sender::default(),
+            scrub_requested: Notify::new(),
             upkeep: tokio::sync::Mutex::default(),
             saving: tokio::sync::Mutex::default(),
         }

@@ -1,6 +1,7 @@
 //! The log of the quorum in the crate `storage`, and its settings.
 
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use protocol::ids::Offset;
 use protocol::records::Batches;
@@ -31,6 +32,8 @@ pub struct QuorumLogConfig {
     pub retention: SnapshotRetention,
     /// `file.delete.delay.ms`: the time between renaming a file to `.deleted` and deleting it.
     pub file_delete_delay_ms: i64,
+    /// `klamm.scrub.interval.ms`; `None` disables the periodic check for damage.
+    pub scrub_interval: Option<Duration>,
     /// Whether retention also keeps the log and the snapshots smaller than the free space.
     pub is_limited_by_free_space: bool,
     /// Whether a log fails to open if it has lost records that were durable and committed.
@@ -46,6 +49,7 @@ impl Default for QuorumLogConfig {
             snapshot_interval_ms: SnapshotSchedule::INTERVAL_MS,
             retention: SnapshotRetention::DEFAULT,
             file_delete_delay_ms: 60_000,
+            scrub_interval: Some(Duration::from_secs(7 * 24 * 60 * 60)),
             is_limited_by_free_space: false,
             rejects_lost_records: false,
         }

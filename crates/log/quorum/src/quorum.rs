@@ -10,7 +10,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::time::Now;
 use raft::{
     ControlRecord, Endpoint, KraftVersion, MissingVote, OffsetAndEpoch, Raft, RetainedSnapshot,
-    Role, SnapshotStart, Voter, VoterSet, first_to_keep,
+    Role, SnapshotRetention, SnapshotStart, Voter, VoterSet, first_to_keep,
 };
 use storage::disk;
 use storage::log::{LogError, UNCONFIRMED_RETENTION_MS};
@@ -34,7 +34,7 @@ pub struct Quorum {
     pub(crate) replica: Arc<LocalReplica>,
     /// The settings for connections to other nodes; none if there are no others.
     pub(crate) others: Option<Arc<ObserverOptions>>,
-    config: QuorumLogConfig,
+    pub(crate) config: QuorumLogConfig,
     requests: mpsc::Sender<Request>,
     status: watch::Receiver<QuorumStatus>,
     /// The end of the log of a leader.
@@ -265,6 +265,14 @@ impl Quorum {
     /// # Errors
     /// When the disk fails.
     pub async fn clean(&self, now: Now) -> Result<(), QuorumError> {
+        self.clean_with(self.config.retention, now).await
+    }
+
+    pub(crate) async fn clean_with(
+        &self,
+        mut retention: SnapshotRetention,
+        now: Now,
+    ) -> Result<(), QuorumError> {
         let Some(high_watermark) = self.high_watermark() else {
             return Ok(());
         };
@@ -282,7 +290,6 @@ impl Quorum {
         }
         self.replica.save_checkpoints().await?;
         let retained = self.replica.lock().snapshots.retained.clone();
-        let mut retention = self.config.retention;
         if self.config.is_limited_by_free_space {
             let free_bytes = disk.space(&log.directory()).await?.usable_bytes;
             retention.bytes_max = retention.bytes_max.into_iter().chain([free_bytes]).min();

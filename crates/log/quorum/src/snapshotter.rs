@@ -1,4 +1,6 @@
 //! Takes snapshots of a state machine when they are due, and applies retention (KIP-630).
+//! A snapshot is also due when `scrubbing` has found a damaged file, and then replaces all earlier
+//! files.
 //!
 //! Invariant: the state machine never waits for a snapshot, which is written from a clone.
 
@@ -6,7 +8,7 @@ use std::time::Duration;
 
 use protocol::ids::Offset;
 use protocol::time::Now;
-use raft::Role;
+use raft::{Role, SnapshotRetention};
 use storage::disk::DiskErrorKind;
 use tokio::select;
 use tokio::sync::watch;
@@ -14,10 +16,12 @@ use tokio::time::{Instant, sleep_until};
 
 use crate::error::QuorumError;
 use crate::quorum::Quorum;
+use crate::scrubbing::{Damage, ScrubSchedule};
 use crate::snapshot_files::SnapshotFileError;
 
 /// The interval of retention, as in Kafka, and the backoff after a full disk.
 const CLEAN_INTERVAL: Duration = Duration::from_secs(60);
+const ONLY_THE_LATEST: SnapshotRetention = SnapshotRetention { bytes_max: Some(0), ms_max: None };
 
 /// A version of a state machine that is cheap to clone.
 pub trait SnapshotSource: Clone {
@@ -34,7 +38,7 @@ pub trait SnapshotSource: Clone {
 }
 
 impl Quorum {
-    /// Takes snapshots of `latest` until its sender is dropped.
+    /// Takes snapshots of `latest` until its sender is dropped, and reports damaged files.
     ///
     /// # Errors
     /// When the state cannot be encoded, or the disk fails. A full disk only delays snapshots.
@@ -42,11 +46,24 @@ impl Quorum {
         &self,
         mut latest: watch::Receiver<Option<S>>,
         clock: impl Fn() -> Now,
+        report: fn(&Damage),
     ) -> Result<(), S::Error> {
         let (mut retry_at, mut clean_at) = (Instant::now(), Instant::now() + CLEAN_INTERVAL);
+        let mut scrubs = ScrubSchedule::new(self.config.scrub_interval);
+        // Only a snapshot after this offset replaces the damaged file.
+        let mut damaged_at = None;
         loop {
             select! {
                 biased;
+                () = scrubs.next_pass(&self.replica), if damaged_at.is_none() => {
+                    if let Some(damage) = self.find_damage().await {
+                        report(&damage);
+                        self.seal_segment(clock()).await?;
+                        damaged_at = Some(damage.offset);
+                        latest.mark_changed();
+                    }
+                    continue;
+                }
                 changed = latest.changed() => if changed.is_err() {
                     return Ok(());
                 },
@@ -56,24 +73,43 @@ impl Quorum {
                     continue;
                 }
             }
-            if Instant::now() < retry_at || !self.is_snapshot_due(clock()) {
+            let is_due = damaged_at.is_some() || self.is_snapshot_due(clock());
+            if Instant::now() < retry_at || !is_due {
                 continue;
             }
             let Some(state) = latest.borrow_and_update().clone() else { continue };
             let Some(end_offset) = state.snapshot_offset() else { continue };
+            if Some(end_offset) <= damaged_at {
+                continue;
+            }
             let records = state.snapshot_records()?;
             match self.snapshot(end_offset, records, clock()).await {
-                Ok(_) => self.clean(clock()).await?,
+                Ok(_) => match damaged_at.take() {
+                    Some(_) => self.clean_with(ONLY_THE_LATEST, clock()).await?,
+                    None => self.clean(clock()).await?,
+                },
                 Err(QuorumError::Snapshot(SnapshotFileError::Disk(error)))
                     if error.kind() == DiskErrorKind::NoSpace =>
                 {
                     retry_at = Instant::now() + CLEAN_INTERVAL;
                 }
+                // The header of a snapshot describes its last batch, so wait for an intact batch.
+                Err(QuorumError::Read(error)) if error.is_damage() => {}
+                Err(QuorumError::SnapshotOffset { .. }) if damaged_at.is_some() => {}
                 // A snapshot from the leader has replaced the log.
                 Err(QuorumError::SnapshotOffset { .. })
                     if matches!(self.role(), Role::Follower(_) | Role::Unattached(_)) => {}
                 Err(error) => return Err(error.into()),
             }
+        }
+    }
+
+    /// Starts a new segment, because only sealed segments can be deleted.
+    async fn seal_segment(&self, now: Now) -> Result<(), QuorumError> {
+        match self.replica.log.roll(now.wall_ms).await {
+            // The segment then stays, but the log starts after the damage all the same.
+            Err(error) if error.is_disk_full() => Ok(()),
+            rolled => Ok(rolled?),
         }
     }
 }

@@ -20,7 +20,7 @@ use rest::MetricsEndpoint;
 use tokio::select;
 use tokio::sync::{oneshot, watch};
 use tokio::task::JoinSet;
-use tracing::info;
+use tracing::{info, warn};
 
 use crate::clients;
 use crate::config::Config;
@@ -223,7 +223,8 @@ impl ZooKeeper {
         self.spawn(monitoring::log_fetch_failures(node.clone(), quorum.clone()));
         let (quorum, clock) = (quorum.clone(), move || node.now());
         self.log_tasks.spawn_boxed(task.run(clock.clone()));
-        let snapshots = async move { quorum.take_snapshots(to_snapshot.1, clock).await };
+        let report = |damage: &quorum::Damage| warn!("{damage}");
+        let snapshots = async move { quorum.take_snapshots(to_snapshot.1, clock, report).await };
         self.log_tasks.spawn_boxed_on(snapshots, &self.node.environment.background);
     }
 

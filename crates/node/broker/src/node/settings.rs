@@ -58,6 +58,7 @@ pub(super) fn quorum_options(
                 ms_max: log.retention_ms.map(|ms| ms as i64),
             },
             file_delete_delay_ms: log.delete_delay_ms as i64,
+            scrub_interval: config.logs.scrub.interval_ms.map(Duration::from_millis),
             ..QuorumLogConfig::default()
         },
         observer,

@@ -323,27 +323,59 @@ async fn a_broker_of_another_cluster_is_refused_and_says_so() {
     controller.stop().await;
 }
 
+/// Flips a bit in each metadata file of the controller with this extension, and returns the files.
+fn damage_metadata(machines: &Machines, extension: &str) -> Vec<PathBuf> {
+    let disk = machines.disk(CONTROLLER);
+    let files = disk.durable_files(|path| path.extension().is_some_and(|it| it == extension));
+    let paths: Vec<_> = files.into_keys().collect();
+    paths.iter().for_each(|path| disk.flip_bit(path, 70, 0).unwrap());
+    paths
+}
+
 #[tokio::test(start_paused = true)]
-async fn a_broker_asks_again_for_records_that_have_arrived_damaged() {
+async fn a_broker_joins_although_the_controllers_log_or_snapshot_is_corrupt() {
+    let only_snapshots = "metadata.log.max.record.bytes.between.snapshots=1\n\
+                          metadata.max.retention.bytes=0\ninternal.metadata.log.segment.bytes=400";
+    for (extension, keys) in [("log", ""), ("checkpoint", only_snapshots)] {
+        let machines = Machines::new(1).await;
+        let keys = format!("{keys}\nklamm.scrub.interval.ms=0\nmetadata.max.idle.interval.ms=0");
+        let controller = machines.start(CONTROLLER, &keys).await.unwrap();
+        pass(SECOND).await;
+        controller.stop().await;
+        pass(SECOND).await;
+        // The new epoch adds a record after the snapshot.
+        let keys = keys.replace("snapshots=1", "snapshots=1000000");
+        let controller = machines.start(CONTROLLER, &keys).await.unwrap();
+        pass(SECOND).await;
+        assert!(!damage_metadata(&machines, extension).is_empty());
+        let broker = timeout(20 * SECOND, machines.start(1, "")).await.unwrap().unwrap();
+        assert_eq!(create(&machines.connect(1).await, "t", 1).await, ErrorCode::NONE);
+        for node in [broker, controller] {
+            node.stop().await;
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn scrubbing_replaces_a_corrupt_metadata_log_before_a_restart_needs_it() {
     let machines = Machines::new(1).await;
-    let controller = machines.start(CONTROLLER, "").await.unwrap();
-    let (_, disk) = &machines.disks[1];
-    // The controller sends its records from the disk as they are.
-    let flip = || {
-        let segment = "/data/__cluster_metadata-0/00000000000000000000.log";
-        disk.flip_bit(Path::new(segment), 70, 0).unwrap();
-    };
-    flip();
-    let mended = async {
-        pass(5 * SECOND).await;
-        flip();
-    };
-    let (broker, ()) = tokio::join!(machines.start(1, ""), mended);
-    let client = machines.connect(1).await;
-    assert_eq!(create(&client, "t", 1).await, ErrorCode::NONE);
-    for node in [broker.unwrap(), controller] {
+    let keys = "klamm.scrub.interval.ms=2000\nmetadata.max.idle.interval.ms=500";
+    let controller = machines.start(CONTROLLER, keys).await.unwrap();
+    let broker = machines.start(1, "").await.unwrap();
+    assert_eq!(create(&machines.connect(1).await, "t", 1).await, ErrorCode::NONE);
+    pass(5 * SECOND).await;
+    assert_eq!(controller.metadata_log.quorum().latest_snapshot(), None);
+    let damaged = damage_metadata(&machines, "log");
+    pass(5 * SECOND).await;
+    assert!(machines.disk(CONTROLLER).durable_files(|path| path == damaged[0]).is_empty());
+    for node in [broker, controller] {
         node.stop().await;
     }
+    pass(SECOND).await;
+    let controller = machines.start(CONTROLLER, keys).await.unwrap();
+    let metadata = &controller.context.metadata;
+    metadata.until(|published| published.image.topics().by_name("t").is_some()).await;
+    controller.stop().await;
 }
 
 /// It would set all partitions aside, as those of topics that there are not.

@@ -22,7 +22,7 @@ use metadata::features::MetadataVersion;
 use metadata::image::{AclsImage, MetadataImage};
 use net::SpawnOnRuntime;
 use protocol::ids::Offset;
-use quorum::{Committed, Quorum, QuorumError, QuorumTask, SnapshotSource};
+use quorum::{Committed, Damage, Quorum, QuorumError, QuorumTask, SnapshotSource};
 use std::future::pending;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -115,7 +115,9 @@ impl MetadataLog {
             let (quorum, latest) = (Arc::clone(&quorum), committed.clone());
             let (clock, fatal) = (clock.clone(), fatal.clone());
             async move {
-                if let Err(error) = quorum.take_snapshots(latest, move || clock.now()).await {
+                let report = |damage: &Damage| warn!("{damage}");
+                let clock = move || clock.now();
+                if let Err(error) = quorum.take_snapshots(latest, clock, report).await {
                     fatal.report("metadata snapshots", error);
                 }
             }
