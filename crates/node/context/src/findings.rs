@@ -19,6 +19,8 @@ pub const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 // The checks that are about an application.
 pub const QUEUE_BLOCKED: &str = "queue-blocked";
 pub const DEAD_LETTERS_DROPPED: &str = "dead-letters-dropped";
+/// The check that reports no problem, only files that the broker has left for the operator.
+pub const SAVED_RECORDS: &str = "saved-records";
 /// The most findings that are reported per check; the others are counted.
 const REPORTED_COUNT_MAX: usize = 20;
 // These two limits keep a value within the 32,767 bytes of a string.
@@ -91,7 +93,8 @@ impl Findings {
 
     /// The number of problems of the node itself.
     pub fn count(&self) -> usize {
-        let is_own = |it: &&Finding| ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED].contains(&it.check);
+        let others = [QUEUE_BLOCKED, DEAD_LETTERS_DROPPED, SAVED_RECORDS];
+        let is_own = |it: &&Finding| !others.contains(&it.check);
         lock(&self.raised).values().filter(is_own).count()
     }
 
@@ -122,6 +125,7 @@ impl Finding {
         let object = json!({
             "check": self.check,
             "isCritical": self.is_critical,
+            "isInfo": self.check == SAVED_RECORDS,
             "message": bounded(&self.message),
             "nextStep": bounded(&self.next_step),
             "partitions": partitions,

@@ -56,7 +56,8 @@ pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignmen
     PartitionAssignment {
         leader: (registration.leader != NO_LEADER).then_some(BrokerId(registration.leader)),
         leader_epoch: LeaderEpoch(registration.leader_epoch),
-        clean_since: LeaderEpoch(registration.clean_since.0),
+        known_since: LeaderEpoch(registration.history.known_since),
+        clean_since: LeaderEpoch(registration.history.clean_since),
         partition_epoch: PartitionEpoch(registration.partition_epoch),
         isr: brokers(&registration.isr),
         replicas: brokers(&registration.replicas),

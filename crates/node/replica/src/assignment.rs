@@ -14,7 +14,9 @@ pub struct PartitionAssignment {
     pub leader: Option<BrokerId>,
     /// Grows with each change of leader.
     pub leader_epoch: LeaderEpoch,
-    /// Every leader after this epoch is known to have had all committed records.
+    /// This broker has seen the election of every leader after this epoch.
+    pub known_since: LeaderEpoch,
+    /// Of those leaders, each one after this epoch had all committed records.
     pub clean_since: LeaderEpoch,
     /// Grows with each change of any field.
     pub partition_epoch: PartitionEpoch,

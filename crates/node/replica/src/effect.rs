@@ -72,6 +72,9 @@ pub enum Saving {
     None,
     /// They were not committed, unless a fault has gone unnoticed.
     Temporary,
+    /// Nothing suggests that they were committed, but the broker has not seen the elections that
+    /// followed them. They are kept without an alarm.
+    Undecided,
     /// They were, or may have been, committed. An operator decides.
     Permanent,
 }

@@ -417,7 +417,9 @@ impl Partition {
     /// Up to where a consumer may read, or where its log parts from this one.
     pub fn read(&self, context: &Context<'_>, read: &ClientRead) -> Result<Read, ErrorCode> {
         self.check_request(read.current_leader_epoch)?;
-        if !read.from_follower || !matches!(self.role, Role::Follower(_)) {
+        let is_served_here = matches!(&self.role, Role::Follower(follower)
+            if read.from_follower && (read.is_repair || follower.serves_consumers()));
+        if !is_served_here {
             self.leader()?;
         }
         let bounds = bounds(context.log, self.state.high_watermark);

@@ -9,6 +9,7 @@ use std::path::PathBuf;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use super::SavedKind;
 use super::{Log, LogError};
 use crate::disk::{self, OpenMode};
 
@@ -80,7 +81,7 @@ impl Log {
         now_ms: i64,
     ) -> Result<Option<PathBuf>, LogError> {
         let start = self.log_start_offset();
-        let saved = self.truncate_and_save(marker.offset, true, now_ms).await?;
+        let saved = self.truncate_and_save(marker.offset, SavedKind::Committed, now_ms).await?;
         self.start_at(start, true, now_ms).await?;
         self.remove_marker(marker).await?;
         Ok(saved)

@@ -12,6 +12,7 @@ use std::path::Path;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use super::damaged_copies::is_damaged_copy;
 use super::discard::DiscardMarker;
 use super::epoch_marker::EpochMarker;
 use super::files::{self, SEGMENT_KINDS};
@@ -69,7 +70,8 @@ impl Listing {
         listed: Option<&mut ListedSegments>,
     ) -> Result<Self, LoadError> {
         let entries = disk.list(directory).await?;
-        let has_saved_records = entries.iter().any(|entry| SavedName::of(entry).is_some());
+        let has_saved_records =
+            entries.iter().any(|entry| SavedName::of(entry).is_some() || is_damaged_copy(entry));
         let files = log_files(&entries);
         if let Some(listed) = listed {
             listed.account_for(disk, directory, &files).await?;

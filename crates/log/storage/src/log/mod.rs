@@ -25,6 +25,7 @@ mod append;
 mod compaction;
 mod copy;
 mod cut_off;
+mod damaged_copies;
 mod decay;
 mod discard;
 mod epoch_marker;

@@ -241,14 +241,14 @@ impl SegmentRepair<'_> {
         pace: &dyn Pace,
         now_ms: i64,
     ) -> Result<(), ScrubError> {
-        let (log, Range { start, end }) = (self.log, &range.offsets);
-        let name = format!("{:020}-{now_ms}.damaged", start.0);
-        let path = log.directory().join(name);
-        let header = format!(
-            "version: 0\nsegment: {}\nposition: {}\nstart_offset: {start}\nend_offset: {end}\n\n",
-            self.damaged.base_offset(),
+        let (log, segment) = (self.log, self.damaged.base_offset());
+        let (name, header) = super::damaged_copies::name_and_header(
+            segment,
             range.bytes.start,
+            &range.offsets,
+            now_ms,
         );
+        let path = log.directory().join(name);
         let failed = |error| log.check_failed(&self.damaged.view, error);
         let kept = async {
             let file = log.disk.open(&path, OpenMode::WriteOrCreate).await.map_err(failed)?;

@@ -28,6 +28,8 @@ pub const UNCONFIRMED_RETENTION_MS: i64 = 7 * 24 * 60 * 60 * 1000;
 pub enum SavedKind {
     /// They were truncated, and some were below the high watermark or precede an unclean election.
     Committed,
+    /// They were truncated after elections that the broker has not seen.
+    Undecided,
     /// They were truncated, and are not known to be committed.
     Unconfirmed,
     /// The whole log is replicated again.
@@ -55,7 +57,8 @@ impl SavedName {
     pub(super) fn of(entry: &DirectoryEntry) -> Option<Self> {
         let (_, time) = entry.name.split_once('.').filter(|_| entry.is_directory)?;
         let saved_ms = time.parse().ok()?;
-        let kinds = [SavedKind::Committed, SavedKind::Unconfirmed, SavedKind::Replaced].into_iter();
+        use SavedKind::{Committed, Replaced, Unconfirmed, Undecided};
+        let kinds = [Committed, Undecided, Unconfirmed, Replaced].into_iter();
         kinds.map(|kind| Self { kind, saved_ms }).find(|name| name.to_string() == entry.name)
     }
 }
@@ -64,6 +67,7 @@ impl fmt::Display for SavedName {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         let kind = match self.kind {
             SavedKind::Committed => "truncated-committed",
+            SavedKind::Undecided => "truncated-undecided",
             SavedKind::Unconfirmed => "truncated",
             SavedKind::Replaced => "replaced",
         };
@@ -72,7 +76,7 @@ impl fmt::Display for SavedName {
 }
 
 impl Log {
-    /// Whether [`Self::saved_records`] may find any; does not access the disk.
+    /// Whether the log may have saved records or `.damaged` files; does not access the disk.
     pub fn has_saved_records(&self) -> bool {
         self.lock().has_saved_records
     }

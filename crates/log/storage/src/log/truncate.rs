@@ -43,10 +43,9 @@ impl Log {
     pub async fn truncate_and_save(
         &self,
         offset: Offset,
-        is_committed: bool,
+        kind: SavedKind,
         now_ms: i64,
     ) -> Result<Option<PathBuf>, LogError> {
-        let kind = if is_committed { SavedKind::Committed } else { SavedKind::Unconfirmed };
         let name = SavedName { kind, saved_ms: now_ms };
         Ok(self.truncate(offset, Some(name), now_ms).await?.1)
     }

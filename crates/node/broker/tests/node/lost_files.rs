@@ -205,3 +205,24 @@ async fn a_large_compacted_segment_is_restored_with_its_aborted_transactions() {
     node.stop().await;
     cluster.stop().await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn segments_that_were_removed_to_free_space_are_restored_only_when_they_fit() {
+    let (mut cluster, intact) = stopped("delete", 0).await;
+    let disk = Arc::clone(cluster.machines.disk(1));
+    disk.set_capacity(Some(1 << 30));
+    let space = disk.space(Path::new("/data")).await.unwrap();
+    // Removing 1.8 MB leaves 1 MB more than a tenth of the disk free.
+    let (used_bytes, tenth) = ((1 << 30) - space.usable_bytes, space.total_bytes / 10);
+    disk.set_capacity(Some(used_bytes + tenth - 800_000));
+    for offset in [0, 2, 4] {
+        remove_segment(&cluster, 1, offset).await;
+    }
+    start(&mut cluster, &[1, 2, 3]).await;
+    pass(60 * SECOND).await;
+    assert!(disk.space(Path::new("/data")).await.unwrap().usable_bytes > tenth + 800_000);
+    let [finding] = findings(&cluster.brokers[0]).try_into().unwrap();
+    assert!(finding.message.contains("klamm delete-records"), "{finding:?}");
+    disk.set_capacity(None);
+    assert_all_have(cluster, &intact, "with space").await;
+}

@@ -451,3 +451,19 @@ async fn restart_without(cluster: &mut Cluster, missing: [std::ops::Range<i32>; 
     }
     pass(60 * SECOND).await;
 }
+
+#[tokio::test(start_paused = true)]
+async fn the_replaced_bytes_are_removed_when_the_log_start_passes_them() {
+    let retention = "log.retention.check.interval.ms=1000\nlog.initial.task.delay.ms=0";
+    let cluster = Cluster::start(&format!("{EVERY_TEN_SECONDS}\n{retention}")).await;
+    let intact = fill(&cluster, 4, 1000).await;
+    flip(&cluster, 0, intact.len() / 4 + 500);
+    until_repaired(&cluster, 0).await;
+    let leader = replica(&cluster.brokers[cluster.leader()]).unwrap();
+    for (start, is_kept) in [(1, true), (2, false)] {
+        leader.delete_records(Some(Offset(start)), 1000).await.unwrap().wait().await.unwrap();
+        pass(3 * SECOND).await;
+        let files = disk(&cluster, &cluster.brokers[0]).list(Path::new("/data/t-0")).await.unwrap();
+        assert_eq!(files.iter().any(|file| file.name.ends_with(".damaged")), is_kept, "{start}");
+    }
+}

@@ -318,3 +318,74 @@ async fn restored_metadata_cost_no_record_in_any_order_of_starts() {
         cluster.stop().await;
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_broker_that_has_missed_a_whole_epoch_is_not_awaited() {
+    for has_later_record in [true, false] {
+        let mut cluster = Cluster::led_by_broker_1().await;
+        configure(&cluster, ConfigResource::topic("t"), "min.insync.replicas", Some("2")).await;
+        append(&cluster.brokers[0], "old", Acks::All).await.unwrap();
+        cluster.brokers.remove(0).stop().await;
+        pass(SECOND).await;
+        if has_later_record {
+            append(&cluster.brokers[cluster.leader()], "new", Acks::All).await.unwrap();
+        }
+        let mut cluster = cluster.after_outage().await;
+        cluster.start_in_order(&[2, 3]).await;
+        assert_eq!(cluster.registered().0 > 0, has_later_record);
+    }
+}
+
+/// Broker 1 crashes with an unreplicated record at offset 1, and broker 2 writes another one there.
+async fn with_unreplicated_tail() -> Cluster {
+    let keys = "log.retention.check.interval.ms=1000\nlog.initial.task.delay.ms=0";
+    let mut cluster = Cluster::start(keys).await.with_leader_1().await;
+    append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
+    pass(6 * SECOND).await;
+    [2, 3].into_iter().for_each(|id| cluster.machines.network.hold(address(1), address(id)));
+    append(&cluster.brokers[0], "lost", Acks::Leader).await.unwrap();
+    let snapshot = cluster.snapshot(1).await;
+    cluster.brokers.remove(0).stop().await;
+    for id in [2, 3] {
+        cluster.machines.network.reset(address(1), address(id));
+        cluster.machines.network.release(address(1), address(id));
+    }
+    cluster.machines.insert_disk(1, snapshot);
+    append(&cluster.brokers[cluster.leader()], "b", Acks::All).await.unwrap();
+    cluster
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tail_is_kept_without_an_alarm_if_a_snapshot_hides_the_elections() {
+    let Cluster { machines, controller, mut brokers } = with_unreplicated_tail().await;
+    controller.stop().await;
+    pass(SECOND).await;
+    let trimming = "metadata.log.max.record.bytes.between.snapshots=1\n\
+                    metadata.max.retention.bytes=0\ninternal.metadata.log.segment.bytes=1000\n\
+                    metadata.max.idle.interval.ms=1000";
+    let controller = machines.start(CONTROLLER, trimming).await.unwrap();
+    pass(120 * SECOND).await;
+    brokers.push(machines.start(1, "").await.unwrap());
+    let cluster = Cluster { machines, controller, brokers };
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    let findings = &cluster.brokers[2].context.environment.findings;
+    let [finding] = findings.current().try_into().unwrap();
+    assert!(finding.message.contains("/truncated-undecided."), "{finding:?}");
+    assert_eq!((finding.check, findings.count()), ("saved-records", 0));
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_uncommitted_tail_is_removed_when_the_log_start_passes_it() {
+    let mut cluster = with_unreplicated_tail().await;
+    let keys = "log.retention.check.interval.ms=1000\nlog.initial.task.delay.ms=0";
+    cluster.brokers.push(cluster.machines.start(1, keys).await.unwrap());
+    cluster.until_in_sync(&[1, 2, 3]).await;
+    let (leader, returned) = (&cluster.brokers[cluster.leader()], &cluster.brokers[2]);
+    for (start, saved_count) in [(1, 1), (2, 0)] {
+        let deleted = replica(leader).unwrap().delete_records(Some(Offset(start)), 1000).await;
+        deleted.unwrap().wait().await.unwrap();
+        pass(3 * SECOND).await;
+        let saved = replica(returned).unwrap().log().saved_records().await.unwrap();
+        assert_eq!(saved.len(), saved_count);
+    }
+}

@@ -120,10 +120,12 @@ impl Controller<'_> {
             {
                 Err(ErrorCode::NEW_LEADER_ELECTED)
             }
-            MetadataRecord::PartitionChange(change) => match partition.merge(change) {
-                Ok(merged) => Ok(Arc::new(merged)),
-                Err(_) => return (None, Err(ErrorCode::UNKNOWN_SERVER_ERROR)),
-            },
+            MetadataRecord::PartitionChange(change) => {
+                match partition.merge(change, self.image().cluster()) {
+                    Ok(merged) => Ok(Arc::new(merged)),
+                    Err(_) => return (None, Err(ErrorCode::UNKNOWN_SERVER_ERROR)),
+                }
+            }
             _ => unreachable!("a partition is changed by a record of that"),
         };
         (Some(record), result)

@@ -5,6 +5,8 @@
 //! - The ISR and the ELR are empty.
 //! - The controller waits for every replica that may have records. It gives up on a broker only
 //!   after the recovery timeout, if that broker is not starting and the last leader has reported.
+//!   It does not wait for a broker that was down throughout an epoch of which the last leader and
+//!   all other reporters have records, because that broker has vouched for no further record.
 //! - Without the last leader's log, fewer than `min.insync.replicas` logs may be missing, so that
 //!   each committed record has a copy among the others.
 //!
@@ -158,7 +160,12 @@ impl Controller<'_> {
             broker.is_some_and(|it| liveness.is_starting(it.id, it.epoch, now))
         };
         let is_overdue = waited_ms >= self.settings.unclean_recovery_timeout_ms;
-        awaited.iter().all(|id| is_overdue && !is_starting(id))
+        let least_epoch = candidates.iter().map(|log| log.end().0).min().unwrap_or(-1);
+        let cannot_win = |id: &i32| {
+            mutant!(elections_wait_for_long_dead_replicas { return false });
+            partition.history.was_absent_in(*id, least_epoch, self.image().cluster())
+        };
+        awaited.iter().all(|id| (is_overdue || cannot_win(id)) && !is_starting(id))
     }
 
     fn is_running_replica_missing(&self, evidence: &Evidence<'_>) -> bool {

@@ -19,6 +19,7 @@ mod delta;
 mod error;
 mod features;
 mod partition;
+mod partition_history;
 mod producer_ids;
 mod reader;
 mod scram;
@@ -38,9 +39,10 @@ pub use delta::{
 pub use error::ReplayError;
 pub use features::FeaturesImage;
 pub use partition::{
-    CleanSince, DIRECTORY_LOST, DIRECTORY_MIGRATING, DIRECTORY_UNASSIGNED, LeaderRecoveryState,
-    NO_LEADER, NO_LEADER_CHANGE, PartitionRegistration, is_reserved_directory,
+    DIRECTORY_LOST, DIRECTORY_MIGRATING, DIRECTORY_UNASSIGNED, LeaderRecoveryState, NO_LEADER,
+    NO_LEADER_CHANGE, PartitionRegistration, is_reserved_directory,
 };
+pub use partition_history::PartitionHistory;
 pub use producer_ids::ProducerIdsImage;
 pub use reader::{MetadataReader, Provenance};
 pub(crate) use scram::scram_record;
@@ -97,13 +99,17 @@ impl MetadataImage {
             }
             MetadataRecord::Topic(record) => self.topics.create(record),
             MetadataRecord::Partition(record) => self.topics.set_partition(record),
-            MetadataRecord::PartitionChange(record) => self.topics.change_partition(record),
+            MetadataRecord::PartitionChange(record) => {
+                self.topics.change_partition(record, &self.cluster)
+            }
             MetadataRecord::RemoveTopic(record) => {
                 let removed = self.topics.remove(record)?;
                 self.configs.remove_topic(&removed.name);
                 Ok(())
             }
-            MetadataRecord::ClearElr(record) => self.topics.clear_eligible_leader_replicas(record),
+            MetadataRecord::ClearElr(record) => {
+                self.topics.clear_eligible_leader_replicas(record, &self.cluster)
+            }
             MetadataRecord::FeatureLevel(record) => self.features.replay(record),
             MetadataRecord::ProducerIds(record) => self.producer_ids.replay(record),
             MetadataRecord::RemoveAccessControlEntry(record) => self.acls.remove(record),

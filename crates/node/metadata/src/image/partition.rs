@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord, PartitionRecord};
 use protocol::{Collect, Uuid};
 
+use super::{ClusterImage, PartitionHistory};
 use super::{ReplayError, SnapshotWriter};
 use crate::features::MetadataVersion;
 
@@ -58,20 +59,7 @@ pub struct PartitionRegistration {
     pub leader_epoch: i32,
     /// Grows with each change.
     pub partition_epoch: i32,
-    pub clean_since: CleanSince,
-}
-
-/// The leader epoch since which every new leader is known to have had all committed records.
-///
-/// No record stores it, so a snapshot raises it to the current epoch. It is this node's knowledge,
-/// not replicated state: all values compare as equal.
-#[derive(Debug, Clone, Copy, Default, Eq)]
-pub struct CleanSince(pub i32);
-
-impl PartialEq for CleanSince {
-    fn eq(&self, _: &Self) -> bool {
-        true
-    }
+    pub history: PartitionHistory,
 }
 
 impl LeaderRecoveryState {
@@ -110,11 +98,15 @@ impl PartitionRegistration {
             leader_recovery_state: LeaderRecoveryState::of(record.leader_recovery_state)?,
             leader_epoch: record.leader_epoch,
             partition_epoch: record.partition_epoch,
-            clean_since: CleanSince(record.leader_epoch),
+            history: PartitionHistory::starting_at(record.leader_epoch),
         })
     }
 
-    pub(crate) fn merge(&self, record: &PartitionChangeRecord) -> Result<Self, ReplayError> {
+    pub(crate) fn merge(
+        &self,
+        record: &PartitionChangeRecord,
+        cluster: &ClusterImage,
+    ) -> Result<Self, ReplayError> {
         let place = (record.topic_id, record.partition_id);
         let exhausted = || ReplayError::EpochExhausted { topic_id: place.0, index: place.1 };
         let mut merged = self.clone();
@@ -140,20 +132,9 @@ impl PartitionRegistration {
         if record.leader_recovery_state != -1 {
             merged.leader_recovery_state = LeaderRecoveryState::of(record.leader_recovery_state)?;
         }
-        if merged.leader != self.leader && merged.may_lack_records_of(self) {
-            merged.clean_since = CleanSince(merged.leader_epoch);
-        }
+        merged.history = self.history.after(self, &merged, cluster);
         merged.partition_epoch = self.partition_epoch.checked_add(1).ok_or_else(exhausted)?;
         Ok(merged)
-    }
-
-    /// Whether a new leader may lack records that were committed `before` its election. Without
-    /// ELR, the last member of the ISR is elected even after a crash.
-    fn may_lack_records_of(&self, before: &Self) -> bool {
-        let is_unclean = self.leader_recovery_state == LeaderRecoveryState::Recovering
-            || before.leader == NO_LEADER
-                && !before.eligible_leader_replicas.contains(&self.leader);
-        self.leader != NO_LEADER && is_unclean
     }
 
     pub(super) fn write(&self, topic_id: Uuid, index: i32, writer: &mut SnapshotWriter) {

@@ -12,6 +12,7 @@ use protocol::generated::metadata::{
     TopicRecord,
 };
 
+use super::ClusterImage;
 use super::{NO_LEADER_CHANGE, PartitionRegistration, ReplayError, SnapshotWriter};
 
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -63,12 +64,13 @@ impl TopicsImage {
     pub(super) fn change_partition(
         &mut self,
         record: &PartitionChangeRecord,
+        cluster: &ClusterImage,
     ) -> Result<(), ReplayError> {
         let (topic_id, index) = (record.topic_id, record.partition_id);
         let topic = self.topic_mut(topic_id)?;
         let partition = topic.partitions.get(&index);
         let partition = partition.ok_or(ReplayError::NoPartition { topic_id, index })?;
-        let merged = partition.merge(record)?;
+        let merged = partition.merge(record, cluster)?;
         topic.partitions.insert(index, Arc::new(merged));
         Ok(())
     }
@@ -94,6 +96,7 @@ impl TopicsImage {
     pub(super) fn clear_eligible_leader_replicas(
         &mut self,
         record: &ClearElrRecord,
+        cluster: &ClusterImage,
     ) -> Result<(), ReplayError> {
         let topics: Vec<Arc<TopicImage>> = if record.topic_name.is_empty() {
             self.by_id.values().cloned().collect()
@@ -105,7 +108,7 @@ impl TopicsImage {
         for topic in topics {
             let partitions = topic.partitions.iter();
             for (index, _) in partitions.filter(|(_, each)| each.has_eligible_leader_replicas()) {
-                changed.change_partition(&cleared(topic.id, *index))?;
+                changed.change_partition(&cleared(topic.id, *index), cluster)?;
             }
         }
         *self = changed;

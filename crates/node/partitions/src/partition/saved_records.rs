@@ -1,12 +1,15 @@
 //! Truncated records that a follower has saved because they were, or may have been, committed.
 //!
 //! Possibly committed records are a finding of `cluster health` until an operator removes them.
-//! Other records expire after a week, or after `retention.ms` if that is shorter. A log that is
-//! replicated again is kept until the replica is in sync, because the leader's may be corrupt.
+//! Other records expire after a week, after `retention.ms`, or when the log start passes them, as
+//! the `.damaged` files of repairs do. A log that is replicated again is kept until the replica is
+//! in sync, because the leader's may be corrupt.
 //!
-//! Invariant: only a partition with saved records has a task.
+//! Invariant: only a partition with a finding or a replaced log has a lasting task. The checks of
+//! the retention remove what expires.
 
 use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, OnceLock, Weak};
 use std::time::Duration;
 
@@ -21,26 +24,35 @@ use tokio::time::sleep;
 use tracing::{info, warn};
 
 use super::LocalPartition;
-use context::findings::{Finding, RaisedFinding};
+use context::findings::{Finding, RaisedFinding, SAVED_RECORDS};
 
 /// The interval of checks for a directory that does not expire by its age.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
-const EXPIRY_INTERVAL: Duration = Duration::from_secs(60 * 60);
+const REPLAY: &str = "Produce them again with `klamm log replay` on that broker's machine, or \
+                      discard them. They will follow newer records. Then delete the directory.";
+const REPLAY_COMPACTED: &str = "Copy them to another topic with `klamm log replay --topic OTHER` \
+                                on that broker's machine, or discard them. In their own topic, \
+                                they would replace newer values. Then delete the directory.";
 
 /// The task that watches the saved records of a partition; it ends when this is dropped.
 #[derive(Debug, Default)]
 pub(super) struct SavedRecordsWatch {
     partition: OnceLock<Weak<LocalPartition>>,
     task: Mutex<JoinSet<()>>,
+    /// Whether the task has ended, and has left files that will expire.
+    awaits_expiry: AtomicBool,
 }
 
 impl LocalPartition {
     pub(super) async fn truncate(&self, to: Offset, saving: Saving) -> Result<(), LogError> {
         let (log, now_ms) = (self.log(), self.shared.wall_ms());
-        if saving == Saving::None {
-            return log.truncate_to(to, now_ms).await.map(drop);
-        }
-        if let Some(path) = log.truncate_and_save(to, saving == Saving::Permanent, now_ms).await? {
+        let kind = match saving {
+            Saving::None => return log.truncate_to(to, now_ms).await.map(drop),
+            Saving::Temporary => SavedKind::Unconfirmed,
+            Saving::Undecided => SavedKind::Undecided,
+            Saving::Permanent => SavedKind::Committed,
+        };
+        if let Some(path) = log.truncate_and_save(to, kind, now_ms).await? {
             self.log_truncation(to, saving, &path);
             self.saved_records.restart();
         }
@@ -74,6 +86,18 @@ impl LocalPartition {
         }
     }
 
+    /// Called with each check of the retention.
+    pub(crate) fn expire_saved_files(&self) {
+        if self.saved_records.awaits_expiry.swap(false, Ordering::Relaxed) {
+            self.saved_records.restart();
+        }
+    }
+
+    /// Called when a repair has left a `.damaged` file.
+    pub(crate) fn on_damage_saved(&self) {
+        self.saved_records.restart();
+    }
+
     fn log_truncation(&self, to: Offset, saving: Saving, path: &Path) {
         let (name, path) = (self.topic_partition(), path.display());
         match saving {
@@ -82,7 +106,7 @@ impl LocalPartition {
                  the leader does not have them, as after an unclean election; they are saved in \
                  {path}"
             ),
-            Saving::Temporary | Saving::None => info!(
+            Saving::Undecided | Saving::Temporary | Saving::None => info!(
                 "{name}: truncated the uncommitted records from offset {to}, which the leader does \
                  not have; they are saved in {path}"
             ),
@@ -97,8 +121,12 @@ impl LocalPartition {
         let mut remaining = Vec::new();
         for saved in self.log().saved_records().await.map_err(LogError::Disk)? {
             let is_kept = match saved.name.kind {
-                SavedKind::Committed => true,
-                SavedKind::Unconfirmed => saved.name.saved_ms >= oldest_ms,
+                SavedKind::Committed | SavedKind::Undecided => true,
+                SavedKind::Unconfirmed => {
+                    let start = self.log().log_start_offset();
+                    saved.name.saved_ms >= oldest_ms
+                        && saved.first_offset.is_none_or(|first| first >= start)
+                }
                 SavedKind::Replaced => {
                     !self.log_directory().is_full()
                         && !self.registration().is_some_and(|it| it.is_in_isr)
@@ -114,26 +142,37 @@ impl LocalPartition {
     }
 
     fn raise_finding(&self, saved: &SavedRecords) -> Option<RaisedFinding> {
-        let first_offset =
-            saved.first_offset.filter(|_| saved.name.kind == SavedKind::Committed)?;
         let TopicPartition { topic, partition } = self.topic_partition();
         let (parts, path) = (&self.shared.parts, saved.path.display());
-        Some(
-            parts.environment.findings.raise(Finding {
-                check: "truncated-records",
-                is_critical: false,
-                message: format!(
-                    "Broker {} has truncated records of {topic}-{partition} from offset \
-                     {first_offset} that may have been committed, because the leader does not have \
-                     them. They are saved in {path}.",
-                    parts.settings.local
-                ),
-                next_step: "Produce them again with `klamm log replay` on that broker's machine, \
-                        or discard them. Then delete the directory."
-                    .to_owned(),
-                partitions: vec![(topic.to_string(), *partition)],
-            }),
-        )
+        let (check, assessment, next_step) = match saved.name.kind {
+            SavedKind::Committed => (
+                "truncated-records",
+                "They may have been committed.",
+                match self.log().is_compacted() {
+                    true => REPLAY_COMPACTED,
+                    false => REPLAY,
+                },
+            ),
+            SavedKind::Undecided => (
+                SAVED_RECORDS,
+                "They were never acknowledged, unless the partition had an unclean election while \
+                 the broker was down.",
+                "If it had none, delete the directory. Otherwise see `klamm log replay --help`.",
+            ),
+            SavedKind::Unconfirmed | SavedKind::Replaced => return None,
+        };
+        let message = format!(
+            "Broker {} has truncated records of {topic}-{partition} from offset {}, because the \
+             leader does not have them. {assessment} They are saved in {path}.",
+            parts.settings.local, saved.first_offset?
+        );
+        Some(parts.environment.findings.raise(Finding {
+            check,
+            is_critical: false,
+            message,
+            next_step: next_step.to_owned(),
+            partitions: vec![(topic.to_string(), *partition)],
+        }))
     }
 }
 
@@ -146,20 +185,25 @@ impl SavedRecordsWatch {
 }
 
 async fn watch(partition: Weak<LocalPartition>) {
-    let (mut _findings, mut interval) = (Vec::new(), CHECK_INTERVAL);
+    let mut _findings = Vec::new();
     while let Some(partition) = partition.upgrade() {
-        match partition.expire_saved_records().await {
-            Ok(saved) if saved.is_empty() => return,
-            Ok(saved) => {
-                let only_expire = saved.iter().all(|it| it.name.kind == SavedKind::Unconfirmed);
-                interval = if only_expire { EXPIRY_INTERVAL } else { CHECK_INTERVAL };
+        let has_damage = partition.log().remove_deleted_damage().await;
+        match (partition.expire_saved_records().await, has_damage) {
+            (Ok(saved), Ok(has_damage)) => {
+                if saved.iter().all(|saved| saved.name.kind == SavedKind::Unconfirmed) {
+                    let has_files = has_damage || !saved.is_empty();
+                    return partition
+                        .saved_records
+                        .awaits_expiry
+                        .store(has_files, Ordering::Relaxed);
+                }
                 _findings = saved.iter().filter_map(|it| partition.raise_finding(it)).collect();
             }
-            Err(error) => {
+            (Err(error), _) | (_, Err(error)) => {
                 warn!("check the saved records of {}: {error}", partition.topic_partition());
             }
         }
         drop(partition);
-        sleep(interval).await;
+        sleep(CHECK_INTERVAL).await;
     }
 }

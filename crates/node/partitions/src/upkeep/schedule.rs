@@ -123,6 +123,7 @@ impl Partitions {
             let log_start_offset = log_start_offset.0;
             info!(partition, log_start_offset, "deleted segments due to retention");
         }
+        self.all().iter().for_each(|partition| partition.expire_saved_files());
         if retained.count > 0 {
             self.shared.request_removals();
             self.shared.request_flush_checks();

@@ -130,14 +130,16 @@ impl Follower {
         effects: &mut Vec<Effect>,
     ) -> Self {
         let latest_epoch = context.log.latest_epoch().unwrap_or(LeaderEpoch(0));
-        let may_have_committed = latest_epoch < assignment.clean_since;
-        mutant!(unclean_elections_are_forgotten: may_have_committed = false);
         let is_in_sync = assignment.isr.contains(&state.local);
-        let saving = match (is_in_sync, may_have_committed) {
-            (true, _) => Saving::None,
-            (false, false) => Saving::Temporary,
-            (false, true) => Saving::Permanent,
+        let saving = if latest_epoch < assignment.clean_since {
+            Saving::Permanent
+        } else if latest_epoch < assignment.known_since {
+            Saving::Undecided
+        } else {
+            Saving::Temporary
         };
+        mutant!(unclean_elections_are_forgotten: saving = Saving::Temporary);
+        let saving = if is_in_sync { Saving::None } else { saving };
         mutant!(only_known_committed_records_are_saved: saving = Saving::None);
         let mut follower = Self {
             leader: assignment.leader,
@@ -180,6 +182,7 @@ impl Follower {
             self.membership = Membership::InSync;
         } else if self.membership == Membership::InSync {
             self.membership = Membership::Outside;
+            effects.extend(Effect::satisfy(self.waiters.take_fetches()));
         }
     }
 
@@ -393,6 +396,12 @@ impl Follower {
 
     pub(crate) const fn has_leader(&self) -> bool {
         self.leader.is_some()
+    }
+
+    /// Whether consumers may read here. Outside the ISR, the replica may lag for good, so it sends
+    /// them back to the leader. Departure from Kafka, where they stay for `metadata.max.age.ms`.
+    pub(crate) fn serves_consumers(&self) -> bool {
+        self.membership == Membership::InSync || !self.has_leader()
     }
 
     pub(crate) const fn membership(&self) -> Membership {

@@ -324,6 +324,7 @@ impl Scene {
                 let assignment = PartitionAssignment {
                     leader: arguments.broker("leader"),
                     leader_epoch: arguments.epoch("epoch").unwrap(),
+                    known_since: arguments.epoch("known-since").unwrap_or(LeaderEpoch(0)),
                     clean_since: arguments.epoch("clean-since").unwrap_or(LeaderEpoch(0)),
                     partition_epoch: arguments.partition_epoch(),
                     isr: arguments.brokers("isr"),

@@ -58,7 +58,11 @@ fn parse(broker_id: i32, json: &str) -> Option<Finding> {
     let is_critical = object["isCritical"].as_bool()?;
     let pairs: Vec<(String, i32)> = serde_json::from_value(object["partitions"].clone()).ok()?;
     Some(Finding {
-        severity: if is_critical { Severity::Critical } else { Severity::Warning },
+        severity: match (is_critical, object["isInfo"] == true) {
+            (true, _) => Severity::Critical,
+            (false, false) => Severity::Warning,
+            (false, true) => Severity::Info,
+        },
         check: text("check")?,
         message: text("message")?,
         next_step: text("nextStep")?,

@@ -3,6 +3,7 @@
 use super::*;
 use crate::disk::simulated::{Fault, Operation};
 use crate::disk::{DiskErrorKind, read_whole};
+use crate::log::SavedKind::{Committed, Unconfirmed};
 
 /// A log with the offsets 10 to 27 in three segments, and its bytes.
 fn filled(seed: u64) -> (Fixture, Vec<u8>) {
@@ -41,7 +42,7 @@ fn kept_and_saved(fixture: &Fixture) -> Vec<u8> {
 fn the_log_and_the_saved_segments_together_have_every_batch_once() {
     for offset in 5..=28 {
         let (mut fixture, bytes) = filled(1);
-        let saved = run(fixture.log.truncate_and_save(Offset(offset), true, NOW_MS)).unwrap();
+        let saved = run(fixture.log.truncate_and_save(Offset(offset), Committed, NOW_MS)).unwrap();
         fixture.crash();
         let end = if offset < 10 { offset } else { offset / 2 * 2 };
         assert_eq!(fixture.log.log_end_offset(), Offset(end));
@@ -64,7 +65,7 @@ fn a_crash_at_any_operation_loses_no_batch() {
             let (fixture, bytes) = filled(successes_before);
             let (path_suffix, kind) = (String::new(), DiskErrorKind::Failed);
             fixture.disk.order_fault(Fault { operation, path_suffix, successes_before, kind });
-            let truncated = run(fixture.log.truncate_and_save(Offset(12), true, NOW_MS));
+            let truncated = run(fixture.log.truncate_and_save(Offset(12), Committed, NOW_MS));
             fixture.disk.crash();
             let found = kept_and_saved(&fixture);
             for batch in protocol::records::Batches::new(&bytes) {
@@ -83,7 +84,7 @@ fn a_crash_at_any_operation_loses_no_batch() {
 fn a_full_disk_leaves_the_log_unchanged_until_there_is_space() {
     let (fixture, bytes) = filled(1);
     fixture.disk.set_capacity(Some(0));
-    let truncate = || run(fixture.log.truncate_and_save(Offset(12), true, NOW_MS));
+    let truncate = || run(fixture.log.truncate_and_save(Offset(12), Committed, NOW_MS));
     assert!(truncate().unwrap_err().is_disk_full());
     assert_eq!(fixture.read_from(Offset(10), 1 << 20), bytes);
     assert_eq!(run(fixture.log.saved_records()).unwrap(), []);
@@ -100,8 +101,8 @@ fn a_full_disk_leaves_the_log_unchanged_until_there_is_space() {
 #[test]
 fn truncations_at_the_same_time_have_directories_of_their_own() {
     let (fixture, _) = filled(1);
-    for (offset, is_committed) in [(20, false), (12, false), (10, true)] {
-        run(fixture.log.truncate_and_save(Offset(offset), is_committed, NOW_MS)).unwrap();
+    for (offset, kind) in [(20, Unconfirmed), (12, Unconfirmed), (10, Committed)] {
+        run(fixture.log.truncate_and_save(Offset(offset), kind, NOW_MS)).unwrap();
     }
     let saved = run(fixture.log.saved_records()).unwrap();
     let first_offsets: Vec<_> = saved.iter().map(|it| it.first_offset.unwrap().0).collect();

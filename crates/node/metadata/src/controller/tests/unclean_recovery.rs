@@ -83,9 +83,10 @@ impl Node {
 fn the_most_complete_log_leads_when_all_have_reported() {
     let check = |[first, second, last_leader]: [Log; 3], expected| {
         let mut node = Node::after_outage(false);
-        assert_eq!(node.restart_with(3, last_leader), NO_LEADER);
-        assert_eq!(node.restart_with(2, second), NO_LEADER);
-        assert_eq!(node.restart_with(1, first), expected);
+        (1..=3).for_each(|id| node.restart(id));
+        assert_eq!(node.report(3, last_leader), NO_LEADER);
+        assert_eq!(node.report(2, second), NO_LEADER);
+        assert_eq!(node.report(1, first), expected);
     };
     check([LONG, LONG, LONG], 3);
     check([LONG, LONG, SHORT], 1);
@@ -103,6 +104,15 @@ fn the_most_complete_log_leads_when_all_have_reported() {
     check([LONG, (10, 10, &[]), (10, 10, &[])], 3);
     // The empty log is from before an unclean election.
     check([(110, 110, &[]), SHORT, (9, 9, &[(0, 0), (2, 5)])], 3);
+}
+
+#[test]
+fn brokers_that_were_down_throughout_the_last_epoch_with_records_are_not_awaited() {
+    // Broker 1 has been down since epoch 1 began, and broker 2 since epoch 2.
+    assert_eq!(Node::after_outage(false).restart_with(3, (9, 9, &[(0, 0), (2, 5)])), 3);
+    let mut node = Node::after_outage(false);
+    assert_eq!(node.restart_with(3, (9, 9, &[(0, 0), (1, 5)])), NO_LEADER);
+    assert_eq!(node.restart_with(2, (9, 10, &[(0, 0), (1, 5)])), 2);
 }
 
 #[test]

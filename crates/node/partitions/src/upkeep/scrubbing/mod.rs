@@ -10,6 +10,7 @@
 mod damaged;
 mod repair;
 mod reports;
+mod room;
 mod schedule;
 mod sources;
 

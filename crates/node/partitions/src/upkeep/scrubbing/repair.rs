@@ -21,7 +21,7 @@ use storage::log::{
 };
 
 use super::sources::{self, FETCH_BYTES_MAX, SourceError};
-use super::{LocalPartition, Scrubber, position_of};
+use super::{LocalPartition, Scrubber, position_of, room};
 
 /// The memory for the batches of one attempt. More damage takes several attempts.
 const COPIED_BYTES_MAX: usize = 64 << 20;
@@ -65,9 +65,13 @@ impl Repair<'_> {
         // Producers must not pay for an attempt that fills the disk.
         let needed_bytes = log.size_bytes().min(log.config().segment_bytes.into());
         let space = scrubber.environment().disk.space(scrubber.directory.path()).await;
-        if space.is_ok_and(|space| space.usable_bytes < needed_bytes) {
+        if space.as_ref().is_ok_and(|space| space.usable_bytes < needed_bytes) {
             let obstacle = "the disk has no space for a new segment".to_owned();
             return Ok(Outcome::Unchanged { obstacle });
+        }
+        if damaged.missing().is_some() && space.is_ok_and(|space| !scrubber.can_restore_all(&space))
+        {
+            return Ok(Outcome::Unchanged { obstacle: room::OBSTACLE.to_owned() });
         }
         let repair = scrubber.unless_ended(log.begin_repair(damaged)).await;
         let repair = repair.ok_or(ScrubError::Aborted)??;
@@ -102,6 +106,7 @@ impl Repair<'_> {
         let shared = &scrubber.partitions.shared;
         repair.replace(&replacements, self.pace, shared.wall_ms()).await?;
         shared.request_removals();
+        self.partition.on_damage_saved();
         self.partition.on_moved();
         if damaged.missing().is_some() {
             // More offsets may be missing after the new segment.
