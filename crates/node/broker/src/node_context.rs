@@ -5,6 +5,7 @@ use crate::client_telemetry::ClientTelemetry;
 use crate::listener_security::NodeSecurity;
 use config::ServedVersions;
 use context::authorisation::{Authorizer, Operation, Resource};
+use context::disk_probe::DiskProbe;
 use context::effective_config::EffectiveConfig;
 use context::environment::Environment;
 use context::metadata_cache::MetadataCache;
@@ -29,6 +30,7 @@ pub struct NodeContext {
     pub security: Arc<NodeSecurity>,
     pub authorizer: Arc<Authorizer>,
     pub quotas: Arc<dyn Quotas>,
+    pub disk_probe: DiskProbe,
 }
 
 /// A node as its listeners for controllers serve it.

@@ -13,6 +13,7 @@ pub mod authorisation;
 pub mod background_tasks;
 pub mod broker_peers;
 pub mod clock;
+pub mod disk_probe;
 pub mod effective_config;
 pub mod environment;
 pub mod fatal;

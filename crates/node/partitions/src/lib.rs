@@ -100,6 +100,8 @@ impl Partitions {
         Arc::new_cyclic(|partitions| {
             let deadlines = upkeep::deadlines::drive(Arc::clone(&shared), Weak::clone(partitions));
             let mut tasks = vec![net::spawn(deadlines).abort_handle()];
+            let report = upkeep::slow_followers::report(Arc::clone(&shared), partitions.clone());
+            tasks.push(net::spawn(report).abort_handle());
             for (index, directory) in shared.parts.logs.directories().iter().enumerate() {
                 let watch =
                     upkeep::stalls::watch(Arc::clone(&shared), index, Weak::clone(partitions));

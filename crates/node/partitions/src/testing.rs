@@ -4,6 +4,7 @@
 
 use crate::{AppliedReplicas, PartitionParts, PartitionSettings, Partitions, ProduceAppend};
 use config::BrokerConfig;
+use context::broker_peers::BrokerPeers;
 use context::environment::Environment;
 use context::metadata_cache::{MetadataCache, Published};
 use context::testing::environment::directory_id;
@@ -60,7 +61,10 @@ pub async fn load_logs(environment: &Environment, paths: &[&str]) -> Arc<LogDire
 
 /// Parts with empty metadata, in the epoch of [`broker`](context::testing::records::broker).
 pub fn partition_parts(environment: &Environment, logs: Arc<LogDirectories>) -> PartitionParts {
+    let (connector, metadata) = (environment.plaintext_connector(), Arc::default());
+    let disk_peers = BrokerPeers::new(&connector, &metadata, "PLAINTEXT", BrokerId(NODE), "disks");
     PartitionParts {
+        disk_peers: Arc::new(disk_peers),
         settings: PartitionSettings {
             replica_fetch_bytes_max: 1 << 20,
             local: BrokerId(NODE),
@@ -68,7 +72,7 @@ pub fn partition_parts(environment: &Environment, logs: Arc<LogDirectories>) -> 
             apply_concurrency: NonZeroUsize::new(8).unwrap(),
         },
         environment: environment.clone(),
-        metadata: Arc::default(),
+        metadata,
         logs,
         topic_configs: Arc::new(BrokerConfig::standalone(Path::new("/data")).unwrap()),
         telemetry: Arc::default(),

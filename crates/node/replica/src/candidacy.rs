@@ -14,9 +14,11 @@
 //! Invariants:
 //! - A leader abdicates only if `min.insync.replicas` other ISR members can lead, and one at least.
 //!   After a long stall one is enough, because the leader serves no reads either.
-//! - An abdicating leader commits nothing more until the controller has responded: by then the ISR
-//!   may have shrunk, and an unclean election could pick a replica without those records.
-//! - It resigns on that response and does not wait for the metadata, whose log may be on the same
+//! - Until the controller has responded, an abdicating leader commits only the records that its
+//!   successors have. By then the ISR may have shrunk, and an unclean election could pick them.
+//! - A leader whose reason has passed by then revokes the abdication and accepts writes again, so
+//!   a past fault blocks nothing while there is no controller.
+//! - It resigns on the response and does not wait for the metadata, whose log may be on the same
 //!   disk.
 //! - A replica that has abdicated stays withdrawn while another replica leads, so leadership does
 //!   not circulate when all disks are full.
@@ -24,21 +26,24 @@
 //! Departure from Kafka: there a full disk takes the whole log directory offline until a restart,
 //! and a partition with a hanging disk or corrupt offsets is unavailable while its broker leads.
 
-use protocol::ids::{LeaderEpoch, Offset};
+use protocol::ids::{BrokerId, LeaderEpoch};
 
 use crate::{
     DiskStall, Leadership, LogIntegrity, Partition, RegisteredDirectory, ReplicaRegistration,
 };
 
 /// The fitness of the local replica to lead.
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Clone)]
 pub struct Candidacy {
     integrity: LogIntegrity,
     is_corrupt: bool,
     /// The leader epoch in which the replica abdicates even if it is not impaired. A coordinator
     /// that found corrupt records may lack them after a repair, and the next one loads them again.
     handover_epoch: Option<LeaderEpoch>,
-    commit_limit: Option<Offset>,
+    /// The replicas in whose favor the leader has abdicated, until the controller has responded.
+    successors: Vec<BrokerId>,
+    /// Whether that abdication has been revoked. The controller may still carry it out.
+    is_revoked: bool,
     has_asked_operator: bool,
 }
 
@@ -64,7 +69,7 @@ pub enum CandidacyEffect {
     ReportDirectory,
     /// Give up leadership now.
     Resign,
-    /// The commit limit is lifted: call [`Partition::on_moved`].
+    /// The leader no longer waits for its successors: call [`Partition::on_moved`].
     ResumeCommits,
     /// Warn that the partition has no leader until an operator acts.
     AskOperator,
@@ -77,7 +82,8 @@ impl Candidacy {
             integrity,
             is_corrupt: false,
             handover_epoch: None,
-            commit_limit: None,
+            successors: Vec::new(),
+            is_revoked: false,
             has_asked_operator: false,
         }
     }
@@ -103,7 +109,9 @@ impl Candidacy {
             }
         } else if registration.directory != RegisteredDirectory::Current
             || is_overlooked(registration)
+            || self.is_abdicating()
         {
+            self.is_revoked = true;
             effects.push(CandidacyEffect::ReportDirectory);
         }
         effects
@@ -144,7 +152,7 @@ impl Candidacy {
                 effects.push(CandidacyEffect::Resign);
             }
         }
-        if self.commit_limit.take().is_some() {
+        if !std::mem::take(&mut self.successors).is_empty() {
             effects.push(CandidacyEffect::ResumeCommits);
         }
         effects
@@ -155,9 +163,14 @@ impl Candidacy {
         self.integrity
     }
 
-    /// The offset from which this replica commits nothing, while it abdicates.
-    pub const fn commit_limit(&self) -> Option<Offset> {
-        self.commit_limit
+    /// The replicas that must have a record before it is committed, in addition to the ISR.
+    pub fn successors(&self) -> &[BrokerId] {
+        &self.successors
+    }
+
+    /// Whether the leader waits for the controller to replace it, and rejects writes meanwhile.
+    pub const fn is_abdicating(&self) -> bool {
+        !self.successors.is_empty() && !self.is_revoked
     }
 
     /// Whether the replica has abdicated and must not fetch. A disk is impaired if it is full or
@@ -175,7 +188,7 @@ impl Candidacy {
         is_disk_impaired || self.is_corrupt
     }
 
-    /// Returns whether another replica is to lead, and if so stops committing.
+    /// Returns whether another replica is to lead, and if so notes the successors.
     fn abdicate(&mut self, context: &CandidacyContext<'_>) -> bool {
         let CandidacyContext { partition, registration, .. } = context;
         let is_stalled = context.disk_stall != DiskStall::None;
@@ -194,14 +207,16 @@ impl Candidacy {
                 // keep an elected replica from taking up the leadership, and then it has no ISR.
                 let is_in_isr =
                     |id: &&_| partition.isr().map_or(is_stalled, |isr| isr.contains(*id));
-                let successor_count = registration.successors.iter().filter(is_in_isr).count();
+                let successors = registration.successors.iter().filter(is_in_isr);
                 let required_count = match context.disk_stall {
                     DiskStall::Long => 1,
                     DiskStall::None | DiskStall::Brief => context.min_insync_replicas.max(1),
                 };
-                let has_successors = successor_count >= required_count;
+                let has_successors = successors.clone().count() >= required_count;
                 if has_successors {
-                    self.commit_limit.get_or_insert(partition.high_watermark());
+                    self.successors.retain(|id| !successors.clone().any(|other| other == id));
+                    self.successors.extend(successors);
+                    self.is_revoked = false;
                 }
                 has_successors
             }

@@ -18,6 +18,8 @@ pub struct Context<'a> {
     pub replica_lag_time_max_ms: u64,
     /// `min.insync.replicas` of the topic; never more than there are replicas is asked for.
     pub min_insync_replicas: usize,
+    /// [`crate::Candidacy::successors`]: a leader commits only the records that they have.
+    pub successors: &'a [BrokerId],
 }
 
 /// The log of the partition as it is at this moment.

@@ -18,6 +18,8 @@ pub enum Effect {
     HighWatermarkMoved(Offset),
     /// Ask the controller; its answer goes to [`crate::Partition::on_alter_partition_answer`].
     AlterPartition(AlterPartition),
+    /// Tell the operator; [`crate::Partition::slow_followers`] shows how long this lasts.
+    FollowerIsSlow(BrokerId),
     /// Answer who waits.
     Wake(WaiterId, Wake),
     /// Fetch from this leader, by [`crate::Partition::next_fetch`], until told otherwise.

@@ -66,7 +66,9 @@ pub use effect::{AlterPartition, Effect, ProposalId, Saving};
 pub use follower::{LeaderAnswer, LeaderData, LeaderOffsets, Membership, NextFetch};
 pub use in_doubt::{AppendInDoubt, AppendOutcome};
 pub use integrity::{FoundLog, LogIntegrity};
-pub use leader::{AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFetch};
+pub use leader::{
+    AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFetch, SlowFollower,
+};
 pub use partition::{Handled, OfflineReason, Partition};
 pub use plausibility::{ImpossibleBatch, plausible_records};
 pub use read::{ClientRead, Isolation, Read, ReadBounds, ReadableReplica};

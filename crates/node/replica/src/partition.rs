@@ -26,7 +26,7 @@ use crate::{
     AckCondition, Acks, Admission, AlterPartitionAnswer, AppendInDoubt, AppendOutcome, ClientRead,
     Context, Effect, EpochEnd, FollowerFetch, InvalidAssignment, Isolation, LeaderAnswer,
     LeaderOffsets, LogView, NextFetch, PartitionAssignment, ProposalId, Read, ReadBounds,
-    ReadableReplica, WaiterId, Waiting,
+    ReadableReplica, SlowFollower, WaiterId, Waiting,
 };
 
 /// One partition on this broker.
@@ -598,6 +598,12 @@ impl Partition {
     /// sync, or about to be.
     pub fn is_waited_for(&self, context: &Context<'_>, broker: BrokerId) -> bool {
         self.leader().is_ok_and(|leader| leader.is_waited_for(context, broker))
+    }
+
+    /// The followers that have held producers back and have not caught up; none unless this broker
+    /// leads.
+    pub fn slow_followers(&self, context: &Context<'_>) -> Vec<SlowFollower> {
+        self.leader().map_or_else(|_| Vec::new(), |leader| leader.slow_followers(context))
     }
 
     fn note_epochs(&mut self, assignment: &PartitionAssignment) {

@@ -142,6 +142,7 @@ impl Broker {
             brokers: &BrokersOf(&process.image),
             local_broker_epoch: process.epoch?,
             replica_lag_time_max_ms: LAG_MAX_MS,
+            successors: &[],
             min_insync_replicas: running.min_insync_replicas,
         };
         Some(act(&mut running.core, &context))

@@ -98,7 +98,7 @@ impl World {
                     self.carry_out(at, partition, more.unwrap_or_default(), &[]);
                 }
                 Effect::Truncate { to, saving, .. } => {
-                    if saving != Saving::Permanent {
+                    if matches!(saving, Saving::None | Saving::Temporary) {
                         self.check_discarded(at, partition, to);
                     }
                     self.counters.truncations += 1;
@@ -109,7 +109,7 @@ impl World {
                     self.truncate(at, partition, |log| log.restart_at(start));
                 }
                 Effect::TruncateAndDiscard(_) => unreachable!("no simulated log is compacted"),
-                Effect::StopFetching | Effect::BackOff => {}
+                Effect::StopFetching | Effect::BackOff | Effect::FollowerIsSlow(_) => {}
             }
         }
         // Only now: the log start may have moved along, past records that nobody else has had.

@@ -11,6 +11,7 @@
 //! - Loggers have the level that holds for them, and nothing else (KIP-412).
 //! - A broker adds its [`findings`], or its usage of tiered storage, only if the request names the
 //!   key.
+//! - Another broker can ask for a [`disk_probe`], which needs ClusterAction.
 
 #[cfg(test)]
 #[path = "32_describe_configs/tests.rs"]
@@ -20,6 +21,7 @@ use crate::api::{Call, Unanswerable};
 use crate::node_context::NodeContext;
 use config::{ConfigEntry, ConfigSource, DynamicConfig, Kind};
 use context::authorisation::{Operation, Resource};
+use context::disk_probe::{self, DiskProbe};
 use context::findings;
 use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
@@ -49,6 +51,15 @@ struct Limits<'a> {
 
 pub(super) async fn handle(node: Arc<NodeContext>, call: Call) -> Result<Handled, Unanswerable> {
     let request: DescribeConfigsRequest<'_> = call.decode()?;
+    if DiskProbe::is_requested(&request)
+        && node.authorise(&call.context, Operation::ClusterAction, Resource::Cluster)
+    {
+        let directories = node.config.current().config().node.log_dirs.clone();
+        let responds = node.disk_probe.responds(Arc::clone(&node.environment.disk), directories);
+        let probed = responds.await.then(Vec::new).ok_or(ApiError::of(disk_probe::SILENT));
+        let results = vec![result(&request.resources[0], &request, probed)];
+        return call.answer(&DescribeConfigsResponse { throttle_time_ms: 0, results });
+    }
     let published = node.metadata.current();
     // An answer that grew with every mention could be of any size.
     let mut seen = BTreeSet::new();

@@ -2,15 +2,19 @@
 //! what can be taken over (KIP-858); and the node ends, as Kafka's does, when it was the last
 //! one for partitions, or the one with the metadata log. One whose disk is full is warned of, and
 //! marked until there is room again. A broker whose metadata log is on a disk that hangs for long
-//! has itself fenced, because it would not notice that it was elected.
+//! has itself fenced, because it would not notice that it was elected. It does so only if the disk
+//! of another broker responds, since otherwise all brokers would leave at once.
 //!
 //! Not the job of this module: noticing failures, and taking the partitions offline.
 //!
 //! Invariant: a directory that had failed before the watch began is reported as well.
 
+use context::broker_peers::BrokerPeers;
+use context::disk_probe::responsive_brokers;
 use context::fatal::Fatal;
 use controller::lifecycle::BrokerLifecycle;
 use net::SpawnInSet;
+use protocol::ids::BrokerId;
 use std::sync::{Arc, Weak};
 use std::time::Duration;
 use storage::directories::{LogDirectory, room_bytes};
@@ -23,6 +27,8 @@ use tracing::{error, info, warn};
 
 /// The interval at which a full disk is checked.
 const SPACE_CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The time between two questions whether the disks of other brokers respond.
+const PEER_INTERVAL: Duration = Duration::from_secs(2);
 /// A disk has room again when it has so many bytes more than when it was full.
 const ROOM_BYTES: u64 = 1 << 20;
 /// Without a failed write for so many intervals a directory counts as usable if the file system
@@ -44,6 +50,8 @@ pub(super) struct WatchParts {
     pub(super) metadata: Arc<LogDirectory>,
     pub(super) disk: Arc<dyn Disk>,
     pub(super) lifecycle: Weak<BrokerLifecycle>,
+    pub(super) local: BrokerId,
+    pub(super) peers: Arc<BrokerPeers>,
     pub(super) fatal: Fatal,
 }
 
@@ -93,6 +101,7 @@ async fn watch(directory: Arc<LogDirectory>, parts: WatchParts) {
 async fn fence_while_hung(parts: WatchParts) {
     let mut hangs = parts.metadata.health().hangs();
     while hangs.changed().await.is_ok() {
+        while parts.metadata.health().is_hung() && !has_responsive_peer(&parts).await {}
         let is_hung = *hangs.borrow_and_update();
         if is_hung {
             warn!(
@@ -105,6 +114,14 @@ async fn fence_while_hung(parts: WatchParts) {
             lifecycle.set_unfit(is_hung);
         }
     }
+}
+
+/// Whether the disk of another broker responds. This broker's stall ends up to a second after its
+/// disk responds, so the function waits for that.
+async fn has_responsive_peer(parts: &WatchParts) -> bool {
+    let responds = !responsive_brokers(&parts.peers, parts.local).await.is_empty();
+    sleep(PEER_INTERVAL).await;
+    responds
 }
 
 async fn watch_space(directory: Arc<LogDirectory>, disk: Arc<dyn Disk>) {

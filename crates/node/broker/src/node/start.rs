@@ -16,6 +16,7 @@ use crate::listener_security::NodeSecurity;
 use crate::node_context::{ControllerNode, Identity, NodeContext};
 use config::{AdvertisedListener, BrokerConfig};
 use context::authorisation::Authorizer;
+use context::disk_probe::DiskProbe;
 use context::effective_config::EffectiveConfig;
 use context::environment::Environment;
 use context::fatal::{Fatal, FatalErrors};
@@ -483,6 +484,7 @@ impl Starting {
             }
         };
         NodeContext {
+            disk_probe: DiskProbe::default(),
             identity: Identity { node_id, cluster_id: self.cluster_id.clone() },
             config: Arc::clone(&self.effective),
             environment: self.environment.clone(),
@@ -559,7 +561,8 @@ impl Starting {
         lifecycle: Weak<BrokerLifecycle>,
     ) -> DirectoryWatch {
         let (disk, fatal) = (Arc::clone(&self.environment.disk), self.fatal.clone());
-        let parts = WatchParts { data, metadata, disk, lifecycle, fatal };
+        let (local, peers) = (self.config.node.id, Arc::new(self.peers("disks")));
+        let parts = WatchParts { data, metadata, disk, lifecycle, local, peers, fatal };
         DirectoryWatch::start(&parts, &self.environment.control)
     }
 

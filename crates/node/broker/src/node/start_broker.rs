@@ -33,6 +33,7 @@ use coordination::producers::transaction_markers::MarkerWrites;
 use coordination::producers::verification::TransactionMembership;
 use coordination::shares::Shares;
 use metadata::image::{BrokerRegistration, MetadataImage};
+use net::SpawnInSet;
 use net::byte_budget::ByteBudget;
 use net::connector::Connector;
 use net::transport::Address;
@@ -56,6 +57,7 @@ use std::time::Duration;
 use storage::directories::{ClaimedDirectories, LogDirectories};
 use tokio::sync::Semaphore;
 use tokio::sync::{OnceCell, watch};
+use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tracing::{info, warn};
 
@@ -235,6 +237,7 @@ impl Starting {
             topic_configs: self.effective.clone(),
             broker_epoch: Arc::clone(&self.broker_epoch),
             telemetry: Arc::clone(&self.telemetry),
+            disk_peers: Arc::new(self.peers("disks")),
         })
     }
 
@@ -385,7 +388,7 @@ impl Starting {
         tasks
     }
 
-    fn peers(&self, purpose: &str) -> BrokerPeers {
+    pub(super) fn peers(&self, purpose: &str) -> BrokerPeers {
         let (listener, local) = (&self.config.listeners.inter_broker_name, self.config.node.id);
         BrokerPeers::new(&self.broker_connector(), &self.metadata, listener, local, purpose)
     }

@@ -78,6 +78,7 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
             &parts.metadata,
         )),
         node: Arc::new(NodeContext {
+            disk_probe: Default::default(),
             identity: Identity { node_id: NODE, cluster_id: CLUSTER.to_owned() },
             client_telemetry: Arc::new(ClientTelemetry::new(config.client_telemetry, clock)),
             served_versions: ServedVersions::WithLegacy,

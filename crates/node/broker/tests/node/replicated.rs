@@ -9,6 +9,7 @@ mod replaced_disk;
 mod replaced_leader;
 mod saturated_link;
 mod silent_controller;
+mod slow_follower;
 mod slow_fsync;
 mod stale_dns;
 mod stalled_directory;
@@ -59,11 +60,14 @@ impl Cluster {
     }
 
     pub(super) async fn led_by_broker_1() -> Self {
-        let cluster = Self::start("").await;
-        assert_eq!(cluster.reassign(&[1, 2, 3]).await, ErrorCode::NONE);
-        cluster.elect_preferred().await;
-        cluster.until("it leads", |it| replica(&it.brokers[0]).unwrap().is_leader()).await;
-        cluster
+        Self::start("").await.with_leader_1().await
+    }
+
+    pub(super) async fn with_leader_1(self) -> Self {
+        assert_eq!(self.reassign(&[1, 2, 3]).await, ErrorCode::NONE);
+        self.elect_preferred().await;
+        self.until("it leads", |it| replica(&it.brokers[0]).unwrap().is_leader()).await;
+        self
     }
 
     pub(super) async fn elect_preferred(&self) {

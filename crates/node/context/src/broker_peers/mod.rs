@@ -106,6 +106,11 @@ impl BrokerPeers {
         Ok(peer.ask(timeout, request).await?)
     }
 
+    pub(crate) fn unfenced_brokers(&self) -> Vec<BrokerId> {
+        let published = self.metadata.current();
+        published.image.cluster().alive_brokers().map(|broker| BrokerId(broker.id)).collect()
+    }
+
     fn peer(&self, broker: BrokerId) -> Option<Arc<Peer>> {
         let address = self.metadata.current().address_of(broker, &self.listener);
         let mut peers = lock(&self.peers);

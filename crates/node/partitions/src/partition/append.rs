@@ -195,9 +195,8 @@ impl LocalPartition {
         acks: Acks,
     ) -> Result<Admission, ErrorCode> {
         let admission = state.core.admit(context, acks)?;
-        let has_followers = || state.core.isr().is_some_and(|isr| isr.len() > 1);
-        let is_leaving = state.candidacy.commit_limit().is_some()
-            || self.disk_activity().is_stalled() && has_followers();
+        let is_leaving = state.candidacy.is_abdicating()
+            || state.core.isr().is_some_and(|isr| self.disk_activity().can_fail_over(isr));
         mutant!(stalled_leaders_accept_appends: is_leaving = false);
         if is_leaving {
             return Err(ErrorCode::KAFKA_STORAGE_ERROR);

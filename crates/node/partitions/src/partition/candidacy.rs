@@ -85,8 +85,10 @@ impl LocalPartition {
         let id = self.id();
         let partition = image.topics().partition(id.topic_id, id.partition)?;
         let is_assigned = partition.replicas.contains(&self.shared.parts.settings.local.0);
-        is_assigned
-            .then(|| self.shared.replica_registration(image, partition, &self.directory_ids()))
+        let mut registration = is_assigned
+            .then(|| self.shared.replica_registration(image, partition, &self.directory_ids()))?;
+        self.disk_activity().retain_responsive(&mut registration);
+        Some(registration)
     }
 
     pub(crate) fn is_log_empty(&self) -> bool {
@@ -119,7 +121,10 @@ impl LocalPartition {
                         self.shared.moves.tell(self.id(), *directory);
                     }
                 }
-                CandidacyEffect::Resign => self.take_offline(OfflineReason::NotAssigned),
+                CandidacyEffect::Resign => {
+                    self.take_offline(OfflineReason::NotAssigned);
+                    self.release_blocked_clients();
+                }
                 CandidacyEffect::ResumeCommits => self.on_moved(),
                 CandidacyEffect::AskOperator => self.warn_of_missing_leader(),
             }

@@ -29,11 +29,12 @@ use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use replica::{
     AlterPartition, Candidacy, Context, Effect, LastCaughtUp, LogIntegrity, OfflineReason,
-    Partition, StuckReads, WaiterId, Wake,
+    Partition, SlowFollower, StuckReads, WaiterId, Wake,
 };
 use storage::directories::{LogDirectory, PartitionLog, TopicIdPartition};
 use storage::log::{Log, LogError};
 use tokio::sync::oneshot;
+use tokio::time::Instant;
 use tracing::warn;
 
 use context::telemetry::TopicMetrics;
@@ -83,6 +84,10 @@ pub(super) struct State {
     scheduled_ms: Option<u64>,
     /// A change of the in-sync replicas that is to be proposed to the controller.
     proposed: Option<AlterPartition>,
+    /// The time of the last confirmation of the leadership after a pause of the process.
+    confirmed_at: Option<Instant>,
+    /// Whether a follower has become slow, which the operator is to be told.
+    has_new_slow_follower: bool,
     pub(super) candidacy: Candidacy,
     pub(super) absence: LastCaughtUp,
     pub(super) stuck_reads: StuckReads,
@@ -130,6 +135,8 @@ impl LocalPartition {
                 parked_followers: Vec::new(),
                 scheduled_ms: None,
                 proposed: None,
+                confirmed_at: None,
+                has_new_slow_follower: false,
                 candidacy: Candidacy::new(integrity),
                 absence: LastCaughtUp::default(),
                 stuck_reads: StuckReads::default(),
@@ -206,6 +213,22 @@ impl LocalPartition {
     /// Whether enough followers have fetched after `then_ms` to confirm this node's leadership.
     pub fn is_confirmed_after(&self, then_ms: u64) -> bool {
         self.with_core(|state, context| state.core.is_confirmed_after(context, then_ms))
+    }
+
+    /// The latest time that was passed to [`Self::note_confirmed`].
+    pub fn confirmed_at(&self) -> Option<Instant> {
+        self.lock().confirmed_at
+    }
+
+    /// Remembers that this node was still the leader at a time, so later requests need not wait.
+    pub fn note_confirmed(&self, at: Instant) {
+        let confirmed_at = &mut self.lock().confirmed_at;
+        *confirmed_at = (*confirmed_at).max(Some(at));
+    }
+
+    /// The followers that have held producers back and have not caught up.
+    pub(crate) fn slow_followers(&self) -> Vec<SlowFollower> {
+        self.with_core(|state, context| state.core.slow_followers(context))
     }
 
     /// Takes `min.insync.replicas`; it is looked at when the core is called next.
@@ -287,9 +310,11 @@ impl LocalPartition {
         let parts = &self.shared.parts;
         let mut state = self.lock();
         state.note_session_fetches();
+        let successors = state.candidacy.successors().to_vec();
         let context = Context {
+            successors: &successors,
             now: parts.environment.clock.now(),
-            log: &LogAtNow { log: self.log(), commit_limit: state.candidacy.commit_limit() },
+            log: &LogAtNow { log: self.log() },
             brokers: &BrokersOf(image),
             local_broker_epoch: self.shared.local_broker_epoch(),
             replica_lag_time_max_ms: parts.settings.replica_lag_time_max_ms,
@@ -304,6 +329,9 @@ impl LocalPartition {
         if let Some(change) = state.proposed.take() {
             let proposal = IsrProposal { partition: self.id, change };
             self.shared.isr_proposals.add(proposal);
+        }
+        if std::mem::take(&mut state.has_new_slow_follower) {
+            self.shared.with_slow_followers.add(self.id);
         }
         self.schedule(&mut state, &context);
         outcome
@@ -350,6 +378,7 @@ impl State {
             match effect {
                 Effect::Wake(id, wake) => self.wake(id, wake),
                 Effect::AlterPartition(change) => self.proposed = Some(change),
+                Effect::FollowerIsSlow(_) => self.has_new_slow_follower = true,
                 // The core wakes waiters for the high watermark; all others look again.
                 Effect::HighWatermarkMoved(_) => {}
                 Effect::AssignEpochStart { epoch, .. } => {

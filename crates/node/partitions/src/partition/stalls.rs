@@ -1,6 +1,6 @@
 //! The effect of a hanging disk on one partition.
 
-use protocol::ids::LeaderEpoch;
+use protocol::sync::lock;
 use std::sync::atomic::Ordering;
 
 use super::LocalPartition;
@@ -9,7 +9,9 @@ use super::shared::disk_activity::DiskActivity;
 impl LocalPartition {
     /// Whether its disk hangs, and another replica leads or may be about to.
     pub fn is_failing_over(&self) -> bool {
-        self.disk_activity().is_stalled() && self.lock().core.isr().is_none_or(|isr| isr.len() > 1)
+        let activity = self.disk_activity();
+        activity.is_stalled()
+            && self.lock().core.isr().is_none_or(|isr| activity.can_fail_over(isr))
     }
 
     /// Whether its disk has hung for so long that a leader rejects requests.
@@ -17,10 +19,12 @@ impl LocalPartition {
         self.shared.rejects_requests(self.disk_activity())
     }
 
-    /// The leader epoch in which this replica has given up the leadership and stopped committing.
-    pub(crate) fn abdicated_epoch(&self) -> Option<LeaderEpoch> {
-        let state = self.lock();
-        state.candidacy.commit_limit().map(|_| state.core.leader_epoch())
+    /// Has the clients that the hanging disk blocks retry with the new leader.
+    pub(super) fn release_blocked_clients(&self) {
+        if self.disk_activity().is_stalled() {
+            *lock(&self.shared.abdicated) = Some((self.id(), self.leader_epoch()));
+            self.shared.disconnect_blocked_clients();
+        }
     }
 
     /// Marks the start or the end of the last step of a move.

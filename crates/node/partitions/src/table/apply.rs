@@ -22,9 +22,10 @@ use metadata::image::{
 };
 use protocol::topic::{TopicName, TopicPartition};
 use protocol::{Collect, ErrorCode, Uuid};
-use replica::{CreationObstacle, LogIntegrity, OfflineReason};
+use replica::{LogIntegrity, OfflineReason};
 use storage::directories::{ExpectedPartition, LogDirectory, NewPartition, TopicIdPartition};
 
+use super::candidacy::DiskFault;
 use super::log_changes::{Change, FailedReplica};
 use crate::partition::assign::{ElectedReplica, ReplicaError};
 use crate::{Failure, Hosted, LocalPartition, Partitions};
@@ -83,7 +84,7 @@ impl Partitions {
                 self.online(id).is_some() && self.shared.latest.registration(id).is_some();
             log_changes.add(&directory, replica, expected, is_role_change);
             if directory.is_stalled() {
-                self.report_uncreated_log(id, CreationObstacle::StalledDisk);
+                self.report_uncreated_log(id, DiskFault::StalledDisk(&directory));
             }
         }
         log_changes.settle().await;
@@ -221,7 +222,7 @@ impl Partitions {
             Err(error) => {
                 let lacks_space = error.is_disk_full();
                 if lacks_space {
-                    self.report_uncreated_log(id, CreationObstacle::FullDisk);
+                    self.report_uncreated_log(id, DiskFault::FullDisk);
                 }
                 let failed = Hosted::Failed(Failure { error: error.error_code(), lacks_space });
                 self.table_mut().insert(id, failed);

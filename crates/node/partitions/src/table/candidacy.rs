@@ -10,6 +10,12 @@ use storage::directories::{LogDirectory, TopicIdPartition};
 use crate::Partitions;
 use crate::partition::shared::assignments::Assignment;
 
+/// The reason why a log cannot be created.
+pub(crate) enum DiskFault<'a> {
+    FullDisk,
+    StalledDisk(&'a Arc<LogDirectory>),
+}
+
 /// Reviews the partitions of a directory whenever its disk becomes full or has space again.
 pub(crate) async fn watch_space(directory: Arc<LogDirectory>, partitions: Weak<Partitions>) {
     let mut fullness = directory.fullness();
@@ -41,12 +47,19 @@ impl Partitions {
     }
 
     /// Lets another replica lead a partition whose log cannot be created.
-    pub(crate) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: CreationObstacle) {
+    pub(crate) fn report_uncreated_log(&self, id: TopicIdPartition, obstacle: DiskFault<'_>) {
         let latest = &self.shared.latest;
         let (None, Some(partition)) = (self.online(id), latest.registration(id)) else {
             return;
         };
-        let registration = self.shared.replica_registration(&latest.image(), &partition, &[]);
+        let mut registration = self.shared.replica_registration(&latest.image(), &partition, &[]);
+        let obstacle = match obstacle {
+            DiskFault::FullDisk => CreationObstacle::FullDisk,
+            DiskFault::StalledDisk(directory) => {
+                self.shared.directory_activity(directory).retain_responsive(&mut registration);
+                CreationObstacle::StalledDisk
+            }
+        };
         let has_offline = self.logs().directories().iter().any(|directory| !directory.is_online());
         if registration.should_report_uncreated_log(obstacle, has_offline) {
             self.shared.moves.tell(id, DIRECTORY_LOST);

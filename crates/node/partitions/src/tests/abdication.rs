@@ -3,7 +3,7 @@
 use super::node::*;
 use metadata::image::DIRECTORY_LOST;
 use protocol::Uuid;
-use protocol::generated::metadata::MetadataRecord;
+use protocol::generated::metadata::{MetadataRecord, PartitionChangeRecord};
 use protocol::ids::Offset;
 use replica::Acks;
 use std::collections::BTreeMap;
@@ -39,7 +39,7 @@ fn directories(reports: &Reports) -> Vec<Uuid> {
 }
 
 #[tokio::test(start_paused = true)]
-async fn nothing_is_committed_because_the_controller_has_heard_an_earlier_report() {
+async fn an_abdication_goes_on_when_the_controller_has_heard_an_earlier_report() {
     let node = Node::leading_in(directory_id(5)).await;
     let partition = node.find(0);
     let earlier = node.reports().await;
@@ -49,8 +49,13 @@ async fn nothing_is_committed_because_the_controller_has_heard_an_earlier_report
     let later = node.reports().await;
     assert_eq!(directories(&later), [DIRECTORY_LOST]);
     node.partitions.on_reports_acknowledged(&earlier, true);
-    follower_fetches(&partition, 1).await.unwrap();
+    // The controller removes the successor from the ISR before it gets the later report.
+    let MetadataRecord::PartitionChange(election) = elected(0, -2) else { unreachable!() };
+    let shrink = PartitionChangeRecord { isr: Some(vec![1]), ..election };
+    node.apply(&[MetadataRecord::PartitionChange(shrink)]).await;
     assert_eq!(partition.high_watermark(), Offset(0));
+    follower_fetches(&partition, 1).await.unwrap();
+    assert_eq!(partition.high_watermark(), Offset(1));
     node.partitions.on_reports_acknowledged(&later, true);
     assert!(!partition.is_leader());
 }

@@ -84,6 +84,7 @@ async fn a_leader_on_a_stalled_disk_rejects_appends() {
     let Stalled { node, slow, fast, .. } = Stalled::start().await;
     node.environment.timers.sleep(Duration::from_secs(6)).await;
     let partition = node.find(slow[1]);
+    partition.disk_activity().set_responsive_brokers([protocol::ids::BrokerId(2)].into());
     let rejected = timeout(Duration::from_secs(1), append(&partition, "b", Acks::Leader)).await;
     assert_eq!(rejected.unwrap().unwrap_err().error_code, ErrorCode::KAFKA_STORAGE_ERROR);
     append(&node.find(fast[0]), "b", Acks::Leader).await.unwrap();

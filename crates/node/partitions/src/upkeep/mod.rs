@@ -1,5 +1,5 @@
 //! Background work on the replicas of this broker: flushes, retention, compaction, scrubbing, moves
-//! between log directories, deadlines, and the watch for hanging disks.
+//! between log directories, deadlines, and the watches for hanging disks and slow followers.
 
 pub(crate) mod compaction;
 pub(crate) mod deadlines;
@@ -7,6 +7,7 @@ pub(crate) mod gauges;
 pub(crate) mod moves;
 pub(crate) mod schedule;
 pub(crate) mod scrubbing;
+pub(crate) mod slow_followers;
 pub(crate) mod stalls;
 
 use std::error::Error;

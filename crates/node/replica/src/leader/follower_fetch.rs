@@ -53,6 +53,9 @@ impl Leader {
                 && self.pacing.waits_for(fetch.fetch_offset),
         });
         self.followers.insert(fetch.replica, follower);
+        if self.check_pace(context, fetch.replica, effects) {
+            self.propose_shrink(context, state, effects);
+        }
         self.propose_expand(context, state, fetch.replica, effects);
         self.settle(context, state, effects);
         let bounds = bounds(context.log, state.high_watermark);

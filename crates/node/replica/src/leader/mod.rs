@@ -16,6 +16,7 @@ mod pacing;
 mod parked;
 mod proposal;
 mod remote_replica;
+mod slow_followers;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -33,6 +34,7 @@ use crate::{
 pub use acks::{AckCondition, Acks, Admission};
 pub use follower_fetch::FollowerFetch;
 pub use proposal::AlterPartitionAnswer;
+pub use slow_followers::SlowFollower;
 
 use isr::IsrState;
 use pacing::Pacing;
@@ -113,13 +115,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         self.assign_replicas(state.local, &assignment.replicas);
-        for (broker, follower) in &mut self.followers {
-            if self.isr.committed.contains(broker) && !assignment.isr.contains(broker) {
-                // Its log directory may have failed; only its next fetch says that it goes on.
-                follower.forget_caught_up();
-            }
-        }
-        self.isr = IsrState::committed(assignment.isr.clone());
+        self.commit_isr(context, assignment.isr.clone());
         self.settle(context, state, effects);
     }
 
@@ -327,6 +323,20 @@ impl Leader {
         &self.isr.committed
     }
 
+    /// Takes an ISR that the controller has committed within the leader epoch.
+    fn commit_isr(&mut self, context: &Context<'_>, isr: BTreeSet<BrokerId>) {
+        for (broker, follower) in &mut self.followers {
+            match (self.isr.committed.contains(broker), isr.contains(broker)) {
+                // The follower may be slow, or its log directory may have failed. It holds nothing
+                // back until it has caught up again.
+                (true, false) => follower.forget_caught_up(),
+                (false, true) => follower.on_joined(context.now.monotonic_ms),
+                _ => {}
+            }
+        }
+        self.isr = IsrState::committed(isr);
+    }
+
     fn assign_replicas(&mut self, local: BrokerId, replicas: &BTreeSet<BrokerId>) {
         self.followers.retain(|broker, _| replicas.contains(broker));
         for broker in replicas.iter().filter(|broker| **broker != local) {
@@ -398,7 +408,9 @@ impl Leader {
     pub(crate) fn is_waited_for(&self, context: &Context<'_>, broker: BrokerId) -> bool {
         let is_about_to_join =
             |follower: &RemoteReplica| self.is_about_to_join(context, broker, follower);
-        self.isr.may_contain(broker) || self.followers.get(&broker).is_some_and(is_about_to_join)
+        self.isr.may_contain(broker)
+            || context.successors.contains(&broker)
+            || self.followers.get(&broker).is_some_and(is_about_to_join)
     }
 
     /// Whether to wait for a replica that is not in sync yet, because it will be at its next fetch,

@@ -3,7 +3,7 @@
 //! With `acks=all` they are: a follower then lacks no acknowledged record, and its distance from
 //! the log end shows only how many producers wait. Such a follower counts as caught up while it
 //! makes progress. With `acks=0` or `acks=1` its backlog can grow without limit, so it has to reach
-//! the log end.
+//! the log end. `slow_followers` limits the time for which one follower sets the pace.
 //!
 //! Departure from Kafka, where enough `acks=all` producers push healthy followers out of the ISR,
 //! and records are then acknowledged with fewer copies.

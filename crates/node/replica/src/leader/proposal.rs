@@ -11,7 +11,7 @@ use std::collections::BTreeSet;
 use protocol::ids::{BrokerEpoch, BrokerId, LeaderEpoch, PartitionEpoch};
 use protocol::{ErrorCode, mutant};
 
-use super::isr::{IsrState, Pending};
+use super::isr::Pending;
 use super::{Leader, is_eligible};
 use crate::partition::ReplicaState;
 use crate::{AlterPartition, Context, Effect, ProposalId};
@@ -57,7 +57,7 @@ impl Leader {
                     && answer.isr.contains(&state.local);
                 if is_ours {
                     state.partition_epoch = answer.partition_epoch;
-                    self.isr = IsrState::committed(answer.isr);
+                    self.commit_isr(context, answer.isr);
                     self.settle(context, state, effects);
                 }
             }
@@ -133,6 +133,7 @@ impl Leader {
             });
             *broker == state.local || is_caught_up
         });
+        self.remove_slow_followers(context, &mut isr);
         if isr.len() < self.isr.committed.len() {
             self.propose(context, state, &isr, effects);
         }

@@ -14,6 +14,12 @@ pub(super) struct RemoteReplica {
     /// The last time when the follower had everything that the leader had then; none if it never
     /// did.
     last_caught_up_ms: Option<u64>,
+    /// The last time when the follower made progress while producers waited for it.
+    last_paced_ms: Option<u64>,
+    /// Whether the follower has held producers back for long, and has not caught up since.
+    pub(super) is_slow: bool,
+    /// The time at which the follower last joined the ISR within this leader epoch.
+    pub(super) joined_ms: u64,
     last_fetch_ms: u64,
     /// The leader's log end at the last fetch.
     leader_end_at_last_fetch: Option<Offset>,
@@ -59,10 +65,17 @@ impl RemoteReplica {
         };
     }
 
+    /// Starts the time in which a follower that joins the ISR may set the producers' pace.
+    pub(super) fn on_joined(&mut self, now_ms: u64) {
+        self.is_slow = false;
+        self.joined_ms = now_ms;
+    }
+
     /// Has it count as lagging behind until it has fetched everything again. What it had when it
     /// was away is no sign of that: acknowledgements would wait for all that it has missed since.
     pub(super) const fn forget_caught_up(&mut self) {
         self.last_caught_up_ms = None;
+        self.last_paced_ms = None;
         self.leader_end_at_last_fetch = None;
     }
 
@@ -72,8 +85,10 @@ impl RemoteReplica {
             || offset >= self.leader_end_at_last_fetch
             || self.progress == Progress::Skipped;
         self.progress = if is_advancing { Progress::Advancing } else { Progress::Stuck };
-        let sets_pace = fetched.is_pacing && is_advancing;
-        let caught_up_ms = if sets_pace || fetched.fetch_offset >= fetched.leader_end {
+        if fetched.is_pacing && is_advancing {
+            self.last_paced_ms = Some(fetched.at_ms);
+        }
+        let caught_up_ms = if fetched.fetch_offset >= fetched.leader_end {
             Some(fetched.at_ms)
         } else if self
             .leader_end_at_last_fetch
@@ -85,6 +100,7 @@ impl RemoteReplica {
             None
         };
         self.last_caught_up_ms = self.last_caught_up_ms.max(caught_up_ms);
+        self.is_slow &= caught_up_ms.is_none();
         self.leader_end_at_last_fetch = self.leader_end_at_last_fetch.max(Some(fetched.leader_end));
         self.last_fetch_ms = fetched.at_ms;
         self.log_start_offset = Some(fetched.log_start_offset);
@@ -116,8 +132,20 @@ impl RemoteReplica {
         self.last_fetch_ms >= then_ms
     }
 
-    pub(super) const fn last_caught_up_ms(&self) -> Option<u64> {
-        self.last_caught_up_ms
+    /// The last time when the follower had caught up or set the producers' pace.
+    pub(super) fn last_caught_up_ms(&self) -> Option<u64> {
+        self.last_caught_up_ms.max(self.last_paced_ms)
+    }
+
+    /// Whether the follower has reached the leader's log end within the last `ms`. Setting the
+    /// producers' pace does not count.
+    pub(super) fn has_reached_end_within(&self, now_ms: u64, ms: u64) -> bool {
+        self.last_caught_up_ms.is_some_and(|then| now_ms.saturating_sub(then) <= ms)
+    }
+
+    /// Whether the follower has set the producers' pace since it last reached the log end.
+    pub(super) fn is_setting_pace(&self) -> bool {
+        self.last_paced_ms > self.last_caught_up_ms
     }
 
     /// A follower lacks nothing of a log that never had a record, even before its first fetch. It
@@ -129,7 +157,9 @@ impl RemoteReplica {
     /// Whether the follower has all of the leader's log, or had not too long ago.
     pub(super) fn is_caught_up(&self, leader_end: Offset, now_ms: u64, lag_max_ms: u64) -> bool {
         self.has_everything(leader_end)
-            || self.last_caught_up_ms.is_some_and(|then| now_ms.saturating_sub(then) <= lag_max_ms)
+            || self
+                .last_caught_up_ms()
+                .is_some_and(|then| now_ms.saturating_sub(then) <= lag_max_ms)
     }
 
     /// From when on it does not count as caught up if nothing happens; none if it has everything.
@@ -137,7 +167,7 @@ impl RemoteReplica {
         if self.has_everything(leader_end) {
             return None;
         }
-        let then = self.last_caught_up_ms?;
+        let then = self.last_caught_up_ms()?;
         Some(then.saturating_add(lag_max_ms).saturating_add(1))
     }
 }

@@ -21,7 +21,7 @@ use crate::transcripts::transcripts;
 transcripts! {
     "testscripts/candidacy/", scene();
     a_compacted_log_is_discarded_only_outside_the_isr_and_elr
-    a_full_leader_abdicates_and_stops_committing
+    a_full_leader_abdicates
     a_leader_without_enough_successors_stays
     a_lost_log_withdraws_until_the_controller_knows
     a_lost_tail_is_treated_like_a_lost_log
@@ -106,9 +106,10 @@ impl Scene {
             "state" => {
                 let is_lost = || self.registration.directory == RegisteredDirectory::Lost;
                 vec![format!(
-                    "{:?}, commit limit {:?}, sidelined: {}",
+                    "{:?}, successors {:?}, abdicating: {}, sidelined: {}",
                     self.candidacy.integrity(),
-                    self.candidacy.commit_limit(),
+                    self.candidacy.successors(),
+                    self.candidacy.is_abdicating(),
                     self.candidacy.is_sidelined(self.is_disk_full, is_lost)
                 )]
             }
@@ -141,6 +142,7 @@ impl Scene {
     fn apply(&mut self, arguments: &Arguments<'_>) {
         self.registration = registration(arguments);
         let assignment = PartitionAssignment {
+            known_since: LeaderEpoch(0),
             clean_since: LeaderEpoch(0),
             leader: brokers(arguments, "leader").pop_first(),
             leader_epoch: self.registration.leader_epoch,
@@ -204,6 +206,7 @@ fn context(now: Now, log: &ToyLog) -> Context<'_> {
         brokers: &AllActive,
         local_broker_epoch: BrokerEpoch(1),
         replica_lag_time_max_ms: 100,
+        successors: &[],
         min_insync_replicas: 2,
     }
 }

@@ -52,9 +52,11 @@ fn the_high_watermark_is_inside_a_log_that_grows_meanwhile() {
         brokers: &Nobody,
         local_broker_epoch: BrokerEpoch(10),
         replica_lag_time_max_ms: 1_000,
+        successors: &[],
         min_insync_replicas: 1,
     };
     let assignment = PartitionAssignment {
+        known_since: LeaderEpoch(0),
         clean_since: LeaderEpoch(0),
         leader: Some(local),
         leader_epoch: LeaderEpoch(0),

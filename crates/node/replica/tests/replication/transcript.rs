@@ -438,6 +438,7 @@ impl Scene {
             brokers: &self.brokers,
             local_broker_epoch: BrokerEpoch(10),
             replica_lag_time_max_ms: 100,
+            successors: &[],
             min_insync_replicas: self.min_insync_replicas,
         };
         act(&mut self.partition, &context)

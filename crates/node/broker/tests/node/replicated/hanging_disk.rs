@@ -152,11 +152,12 @@ async fn a_follower_with_a_hanging_disk_is_reported_and_leaves_the_isr() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn leadership_does_not_circulate_when_all_disks_are_slow() {
+async fn no_leader_moves_when_all_disks_are_slow() {
     let cluster = Cluster::start(TWO_DISKS).await;
     let mut producer = Producer::default();
     producer.run(&cluster, SECOND).await;
-    for _ in 0..6 {
+    let epoch = replica(&cluster.brokers[0]).unwrap().leader_epoch();
+    for _ in 0..3 {
         (1..=3).for_each(|id| cluster.machines.disk(id).stall_below(Path::new("/other")));
         producer.run(&cluster, 8 * SECOND).await;
         assert!(cluster.registered().1.len() >= 2);
@@ -164,8 +165,7 @@ async fn leadership_does_not_circulate_when_all_disks_are_slow() {
         assert!(producer.run(&cluster, 4 * SECOND).await > 0);
     }
     producer.verify(&cluster).await;
-    let epoch = replica(&cluster.brokers[0]).unwrap().leader_epoch();
-    assert!((1..=3).contains(&epoch.0), "each broker resigns once at most: {epoch:?}");
+    assert_eq!(replica(&cluster.brokers[0]).unwrap().leader_epoch(), epoch);
     cluster.stop().await;
 }
 
@@ -207,11 +207,57 @@ async fn a_partition_that_is_created_while_all_disks_hang_keeps_a_leader() {
         Arc::clone(&published.image.topics().by_name("u").unwrap().partitions[&0])
     };
     pass(15 * SECOND).await;
-    assert_eq!(registered().isr, [registered().leader]);
-    assert_ne!(registered().leader, NO_LEADER);
+    assert_eq!((registered().leader_epoch, registered().isr.len()), (0, 3));
     for id in 1..=3 {
         cluster.machines.disk(id).resume();
     }
     cluster.until("all replicas are in sync", |_| registered().isr.len() == 3).await;
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_snapshot_of_all_disks_closes_no_connection_and_fences_no_broker() {
+    for seconds in [9, 40] {
+        let cluster = Cluster::start(ONE_DISK).await;
+        let (leader, _) = cluster.registered();
+        let client = cluster.machines.connect(leader).await;
+        let batch = batch(b"a");
+        let request = ProduceRequest { acks: 1, ..produce_request("t", 0, &batch) };
+        (1..=3).for_each(|id| cluster.machines.disk(id).stall());
+        let thaw = async {
+            pass(seconds * SECOND).await;
+            assert!(is_active(&cluster, leader));
+            (1..=3).for_each(|id| cluster.machines.disk(id).resume());
+        };
+        let (response, ()) = tokio::join!(client.send(9, &request, 60 * SECOND), thaw);
+        let error =
+            response.unwrap().decode().unwrap().responses[0].partition_responses[0].error_code;
+        pass(5 * SECOND).await;
+        assert_eq!((error, cluster.registered()), (ErrorCode::NONE, (leader, vec![1, 2, 3])));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_past_stall_blocks_no_write_while_there_is_no_controller() {
+    let cluster = Cluster::start(TWO_DISKS).await;
+    let (leader, _) = cluster.registered();
+    let mut producer = Producer::default();
+    let Cluster { machines, controller, brokers } = cluster;
+    controller.stop().await;
+    let partition = replica(&brokers[leader as usize - 1]).unwrap();
+    machines.disk(leader).stall_below(Path::new("/other"));
+    let thaw = async {
+        pass(10 * SECOND).await;
+        machines.disk(leader).resume();
+        pass(3 * SECOND).await;
+    };
+    let mut first = batch(b"record 00001");
+    let _ = tokio::join!(append_to(&partition, &mut first, Acks::All), thaw);
+    let offset = append_to(&partition, &mut batch(b"record 00002"), Acks::All).await.unwrap();
+    producer.acknowledged.push((offset, "record 00002".to_owned()));
+    let controller = machines.start(CONTROLLER, "").await.unwrap();
+    let cluster = Cluster { machines, controller, brokers };
+    pass(15 * SECOND).await;
+    producer.verify(&cluster).await;
+    assert_eq!(cluster.registered().0, leader);
 }

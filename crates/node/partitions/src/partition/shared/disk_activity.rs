@@ -4,10 +4,14 @@
 use context::findings::Finding;
 use context::signal::Signal;
 use net::sharded::Sharded;
+use protocol::ids::BrokerId;
+use protocol::mutant;
 use protocol::sync::lock;
-use replica::DiskStall;
+use replica::{DiskStall, ReplicaRegistration, StallDetector};
+use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 use storage::directories::{LogDirectory, PartitionLog};
 
 use super::PartitionsShared;
@@ -21,6 +25,8 @@ pub(crate) struct DiskActivity {
     generation: AtomicUsize,
     begun: Signal,
     stall: Mutex<DiskStall>,
+    /// The other brokers whose disks are known to respond while this one is stalled.
+    responsive_brokers: Mutex<BTreeSet<BrokerId>>,
 }
 
 /// An operation in progress; it ends when this is dropped.
@@ -35,6 +41,7 @@ impl DiskActivity {
             generation: AtomicUsize::new(0),
             begun: Signal::default(),
             stall: Mutex::default(),
+            responsive_brokers: Mutex::default(),
         }
     }
 
@@ -57,6 +64,24 @@ impl DiskActivity {
         *lock(&self.stall) = stall;
         self.directory.set_stalled(stall != DiskStall::None);
         self.directory.health().set_hung(stall == DiskStall::Long);
+    }
+
+    pub(crate) fn set_responsive_brokers(&self, brokers: BTreeSet<BrokerId>) {
+        *lock(&self.responsive_brokers) = brokers;
+    }
+
+    /// Whether the disk is stalled, and the disk of another member of `isr` responds.
+    pub(crate) fn can_fail_over(&self, isr: &BTreeSet<BrokerId>) -> bool {
+        self.is_stalled() && !lock(&self.responsive_brokers).is_disjoint(isr)
+    }
+
+    /// While the disk is stalled, only a replica whose disk responds is a better leader.
+    pub(crate) fn retain_responsive(&self, registration: &mut ReplicaRegistration) {
+        mutant!(leaders_fail_over_to_frozen_disks { return });
+        if self.is_stalled() {
+            let responsive = lock(&self.responsive_brokers);
+            registration.successors.retain(|broker| responsive.contains(broker));
+        }
     }
 
     /// Waits until an operation is in progress, or one has begun since the last call.
@@ -118,6 +143,11 @@ impl PartitionsShared {
     pub(crate) fn directory_activity(&self, directory: &Arc<LogDirectory>) -> &DiskActivity {
         let found = self.disk_activities.iter().find(|it| Arc::ptr_eq(&it.directory, directory));
         found.expect("each log directory has an activity")
+    }
+
+    /// Disconnects the clients whose requests have been running since the last check.
+    pub(crate) fn disconnect_blocked_clients(&self) {
+        self.stalls.send_replace(Duration::from_millis(StallDetector::CHECK_INTERVAL_MS));
     }
 
     pub(crate) fn rejects_requests(&self, activity: &DiskActivity) -> bool {

@@ -26,6 +26,7 @@ use tokio::sync::watch;
 
 use super::awaited_flushes::AwaitedFlush;
 use super::tiering::RemoteTier;
+use context::broker_peers::BrokerPeers;
 use context::effective_config::TopicConfigs;
 use context::environment::Environment;
 use context::metadata_cache::MetadataCache;
@@ -63,6 +64,8 @@ pub struct PartitionParts {
     /// The configuration of topics.
     pub topic_configs: Arc<dyn TopicConfigs>,
     pub telemetry: Arc<Telemetry>,
+    /// Asks other brokers whether their disks respond.
+    pub disk_peers: Arc<BrokerPeers>,
     /// The epoch of this broker's registration, [`BrokerEpoch::NONE`] until it has one. The code
     /// that registers the broker sets it.
     pub broker_epoch: Arc<AtomicI64>,
@@ -86,6 +89,8 @@ pub(crate) struct PartitionsShared {
     pub(crate) followed: Mailbox<TopicIdPartition>,
     /// Partitions that have lost their leader.
     pub(crate) leaderless: Mailbox<TopicIdPartition>,
+    /// Partitions of which a follower has become slow.
+    pub(crate) with_slow_followers: Mailbox<TopicIdPartition>,
     /// Changes of in-sync replicas for the controller.
     pub(crate) isr_proposals: Mailbox<IsrProposal>,
     /// For each log directory, raised when a flush may be due.
@@ -119,6 +124,7 @@ impl PartitionsShared {
             awaited_flushes: Mailbox::default(),
             followed: Mailbox::default(),
             leaderless: Mailbox::default(),
+            with_slow_followers: Mailbox::default(),
             isr_proposals: Mailbox::default(),
             moves: Moves::default(),
             stalls: watch::Sender::default(),
@@ -152,8 +158,6 @@ impl PartitionsShared {
 /// A log as the core looks at it.
 pub(crate) struct LogAtNow<'a> {
     pub(crate) log: &'a Log,
-    /// Nothing from here on is to be committed.
-    pub(crate) commit_limit: Option<Offset>,
 }
 
 impl LogView for LogAtNow<'_> {
@@ -170,8 +174,7 @@ impl LogView for LogAtNow<'_> {
     }
 
     fn committable_end_offset(&self) -> Offset {
-        let end = self.log.committable_end_offset();
-        self.commit_limit.map_or(end, |limit| end.min(limit))
+        self.log.committable_end_offset()
     }
 
     fn is_flush_required(&self) -> bool {
