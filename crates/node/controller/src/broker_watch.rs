@@ -13,6 +13,7 @@ use super::ControllerSettings;
 use context::environment::Environment;
 use context::metadata_log::{CommittedMetadata, CommittedState};
 use metadata::controller::BrokerSession;
+use metadata::features::INTER_BROKER_LISTENER;
 use metadata::image::BrokerRegistration;
 use net::BoxFuture;
 use net::SpawnInSet;
@@ -32,6 +33,7 @@ use tokio::io::AsyncReadExt;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
+use tracing::warn;
 
 const TIMEOUT: Duration = Duration::from_secs(2);
 /// The backoff after a connection that could not be opened, or was closed soon. It starts short: a
@@ -74,9 +76,10 @@ impl BrokerWatch {
 
     /// Follows the metadata for ever.
     pub(super) async fn run(self, mut committed: CommittedMetadata) {
-        let mut watched = BTreeMap::new();
+        let (mut watched, mut has_warned) = (BTreeMap::new(), false);
         loop {
             let state = committed.next().await;
+            has_warned = has_warned || self.report_unwatched(&state);
             let alive = self.others(&state);
             watched.retain(|id, (session, _)| alive.get(id).is_some_and(|(it, _)| it == session));
             self.dead.send_if_modified(|dead| {
@@ -107,12 +110,29 @@ impl BrokerWatch {
         others.filter_map(|it| Some((it.id, (session_of(it), self.endpoint_of(it)?)))).collect_map()
     }
 
-    /// A dedicated controller need not know the name of the listener if the broker has only one.
+    /// The broker's inter-broker listener. Apache Kafka's brokers do not say which one that is, so
+    /// for them this node's own setting applies.
     fn endpoint_of<'a>(&self, broker: &'a BrokerRegistration) -> Option<&'a BrokerEndpoint> {
+        let mut features = broker.features.iter();
+        let named = features.find_map(|feature| feature.name.strip_prefix(INTER_BROKER_LISTENER));
         match &broker.endpoints[..] {
             [only] => Some(only),
-            several => several.iter().find(|endpoint| endpoint.name == self.listener),
+            _ => broker.endpoint(named.unwrap_or(&self.listener)),
         }
+    }
+
+    /// Logs the first broker that cannot be watched; returns whether there is one.
+    fn report_unwatched(&self, state: &CommittedState) -> bool {
+        let mut brokers = state.image().cluster().alive_brokers();
+        let unwatched = brokers.find(|broker| self.endpoint_of(broker).is_none());
+        if let Some(broker) = unwatched {
+            warn!(
+                "broker {} has no listener {}, so its crash is noticed only when its session \
+                 expires: set inter.broker.listener.name on this controller",
+                broker.id, self.listener
+            );
+        }
+        unwatched.is_some()
     }
 
     fn probe(&self, node_id: i32, endpoint: &BrokerEndpoint) -> Probe {

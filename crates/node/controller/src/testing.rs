@@ -270,6 +270,7 @@ impl ControlPlane {
                 port: 9092,
                 security_protocol: 0,
             }],
+            inter_broker_listener: "PLAINTEXT".to_owned(),
             directories: vec![directory_id(0)],
             previous_broker_epoch: None,
             heartbeat_interval_ms: 2000,

@@ -8,6 +8,8 @@
 //! - A leader that is cut off from the cluster answers acks=-1 with NOT_LEADER_OR_FOLLOWER, and
 //!   takes no more of them, so that producers look for the next leader. In Kafka they wait until
 //!   the request times out. An appended batch without a producer id first waits for its outcome.
+//! - After a pause of the process, acks=0 and acks=1 wait until the leadership is confirmed,
+//!   because the controller replaces a silent leader sooner than Kafka's does.
 //! - With acks=-1 a batch waits before its append while the followers are far behind.
 //! - A partition takes one batch of magic 2 in a request; zstd from version 7 on (KIP-110). Records
 //!   that are null are INVALID_RECORD; Kafka fails on them.
@@ -44,11 +46,13 @@ mod tests;
 #[path = "00_produce/transactions.rs"]
 mod transactions;
 
+use crate::api::leadership_check::LeadershipCheck;
 use crate::api::{Call, Unanswerable, later};
 use crate::broker::Broker;
 use net::server::Handled;
 use plan::Plan;
 use produced::Produced;
+use replica::Acks;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -60,6 +64,11 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     if let Some(transaction) = plan.transaction.take() {
         // On the heap, because few requests need it.
         Box::pin(transactions::confirm(&broker, transaction, &mut plan.topics)).await;
+    }
+    if plan.acks != Some(Acks::All)
+        && let Some(check) = LeadershipCheck::after_pause(&broker, plan.partitions())
+    {
+        Box::pin(check.settle()).await;
     }
     let Call { context, mut frame, throttle, .. } = call;
     let mut produced = Produced {

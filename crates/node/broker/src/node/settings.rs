@@ -211,6 +211,7 @@ pub(super) fn lifecycle(
         incarnation_id,
         rack: config.node.rack.clone(),
         listeners,
+        inter_broker_listener: config.listeners.inter_broker_name.clone(),
         directories: online.filter_map(|directory| directory.id()).collect(),
         previous_broker_epoch: claimed.previous_broker_epoch(),
         heartbeat_interval_ms: config.replication.heartbeat_interval_ms,

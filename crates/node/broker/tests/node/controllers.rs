@@ -1,7 +1,7 @@
 //! Quorums of several controllers: who is named as active, who may vote, and who says that it does
 //! not.
 
-use super::cluster::{Machines, SECOND, address, create_replicated};
+use super::cluster::{CONTROLLER, Machines, SECOND, address, create_replicated};
 use super::replicated::{append, replica};
 use super::unclean_recovery::copy;
 use super::*;
@@ -316,4 +316,47 @@ async fn metadata_that_a_rolled_back_voter_has_cost_are_saved_for_a_week() {
         assert_eq!(names.unwrap().iter().any(|it| it.name.starts_with("truncated.")), is_kept);
     }
     stop(nodes).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_static_voter_grows_to_three() {
+    for delay in [Duration::ZERO, 3 * SECOND] {
+        let mut machines = Machines::new(3).await;
+        for id in 1..=3 {
+            machines.insert_disk(id, formatted(id, id as usize, InitialVoters::Static).await);
+        }
+        let alone = format!("{COMBINED}controller.quorum.voters=1@10.0.0.1:2");
+        let node = machines.start(1, &alone).await.unwrap();
+        assert_eq!(create_topic(&node, "t", 1).await, ErrorCode::NONE);
+        node.stop().await;
+        let keys = format!("{COMBINED}{VOTERS}");
+        let start = async |id: i32| {
+            pass(delay * (id as u32 - 1)).await;
+            timeout(60 * SECOND, machines.start(id, &keys)).await.unwrap().unwrap()
+        };
+        let mut nodes = Vec::from(<[Node; 3]>::from(tokio::join!(start(1), start(2), start(3))));
+        pass(2 * SECOND).await;
+        // The new voters have the topic, and elect a leader without the first one.
+        nodes.remove(0).stop().await;
+        pass(5 * SECOND).await;
+        assert_eq!(create_topic(&nodes[0], "u", 1).await, ErrorCode::NONE);
+        assert!(nodes[1].context.metadata.current().image.topics().by_name("t").is_some());
+        stop(nodes).await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_dedicated_controller_watches_the_listener_that_a_broker_names() {
+    let machines = Machines::new(1).await;
+    let controller = machines.start(CONTROLLER, "broker.session.timeout.ms=18000").await.unwrap();
+    let keys = "listeners=OUT://{address}:1,IN://{address}:2\ninter.broker.listener.name=IN\n\
+                listener.security.protocol.map=OUT:PLAINTEXT,IN:PLAINTEXT,CONTROLLER:PLAINTEXT";
+    let _broker = machines.start(1, keys).await.unwrap();
+    pass(2 * SECOND).await;
+    machines.network.hold(address(1), address(CONTROLLER));
+    machines.network.crash(address(1));
+    machines.network.release(address(1), address(CONTROLLER));
+    let metadata = &controller.context.metadata;
+    let fenced = metadata.until(|published| !published.image.cluster().is_alive(1));
+    timeout(2 * SECOND, fenced).await.unwrap();
 }

@@ -5,6 +5,7 @@ mod catch_up;
 mod hanging_disk;
 mod many_partitions;
 mod metrics;
+mod paused_leader;
 mod replaced_disk;
 mod replaced_leader;
 mod saturated_link;

@@ -1,4 +1,7 @@
 //! Heartbeats: that the broker lives, how far it has read the metadata, and what it wants.
+//!
+//! Invariant: a response shows the broker as unfenced only if the broker has not missed its own
+//! fencing, and with it the new leaders of its partitions.
 
 use super::registration::Registration;
 use super::{LifecycleParts, Phase, Status, Wants, backoff};
@@ -6,7 +9,7 @@ use context::metadata_cache::Published;
 use metadata::features::MetadataVersion;
 use protocol::generated::{BrokerHeartbeatRequest, BrokerHeartbeatResponse};
 use protocol::ids::Offset;
-use protocol::{ApiKey, Collect, ErrorCode, Uuid};
+use protocol::{ApiKey, Collect, ErrorCode, Uuid, mutant};
 use std::collections::BTreeSet;
 use std::future::pending;
 use std::time::Duration;
@@ -56,12 +59,16 @@ impl Heartbeats {
             let metadata = self.parts.metadata.current();
             let end_offset = metadata.end_offset;
             self.known_leaving = leaving(&self.parts, &metadata).collect_set();
-            let reply = timeout(max_wait, self.send(&wants, end_offset)).await;
-            if wants.is_stopping && matches!(reply, Ok(Err(ErrorCode::KAFKA_STORAGE_ERROR))) {
+            let read_offset = self.reported_offset(&metadata, interval);
+            let sent = Instant::now();
+            let reply = timeout(max_wait, self.send(&wants, read_offset)).await.ok();
+            // A response that lay in the socket while the process was paused proves nothing.
+            let reply = reply.filter(|_| sent.elapsed() <= max_wait);
+            if wants.is_stopping && matches!(reply, Some(Err(ErrorCode::KAFKA_STORAGE_ERROR))) {
                 // The controller has no room left to write that the broker goes.
                 return;
             }
-            if matches!(reply, Ok(Err(ErrorCode::STALE_BROKER_EPOCH))) && !self.is_registered() {
+            if matches!(reply, Some(Err(ErrorCode::STALE_BROKER_EPOCH))) && !self.is_registered() {
                 if wants.is_stopping {
                     // There is nothing left to take leave of.
                     self.set_phase(Phase::ShutDown);
@@ -69,7 +76,7 @@ impl Heartbeats {
                 }
                 self.note_lost_registration();
             }
-            let Ok(Ok(reply)) = reply else {
+            let Some(Ok(reply)) = reply else {
                 failure_count += 1;
                 pause = Pause { longest: backoff(failure_count, interval), end_offset: None };
                 continue;
@@ -152,15 +159,28 @@ impl Heartbeats {
         }
     }
 
+    /// The offset up to which the broker claims to have read the metadata.
+    ///
+    /// After a silence, the controller may have fenced the broker, and would unfence it with the
+    /// next heartbeat. No controller unfences a broker that has read nothing, so the broker claims
+    /// that until the response or its own metadata show whether it was fenced.
+    fn reported_offset(&self, metadata: &Published, interval: Duration) -> i64 {
+        let broker = metadata.image.cluster().broker(self.parts.settings.broker_id);
+        let seems_unfenced = broker.is_some_and(|it| it.epoch == self.broker_epoch && !it.fenced);
+        let may_be_fenced = seems_unfenced && !self.status.borrow().is_sure(interval);
+        mutant!(heartbeats_hide_a_fencing: may_be_fenced = false);
+        if may_be_fenced { -1 } else { metadata.end_offset.0 - 1 }
+    }
+
     async fn send(
         &self,
         wants: &Wants,
-        end_offset: Offset,
+        read_offset: i64,
     ) -> Result<BrokerHeartbeatResponse, ErrorCode> {
         let request = BrokerHeartbeatRequest {
             broker_id: self.parts.settings.broker_id,
             broker_epoch: self.broker_epoch,
-            current_metadata_offset: end_offset.0 - 1,
+            current_metadata_offset: read_offset,
             want_fence: !wants.is_ready || wants.is_unfit,
             want_shut_down: wants.is_stopping,
             offline_log_dirs: wants.offline_directories.iter().copied().collect(),

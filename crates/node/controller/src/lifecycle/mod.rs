@@ -15,6 +15,7 @@
 //! - It runs on the control runtime, so that a busy data path does not cost the session.
 
 mod heartbeats;
+mod pauses;
 mod registration;
 
 use crate::ControllerChannel;
@@ -25,6 +26,7 @@ use context::metadata_cache::MetadataCache;
 use context::metadata_log::CommittedMetadata;
 use heartbeats::Heartbeats;
 use net::SpawnOnRuntime;
+use pauses::Pauses;
 use protocol::{Backoff, ErrorCode, Uuid};
 use quorum::FetchFailure;
 use registration::Registration;
@@ -54,6 +56,8 @@ pub struct LifecycleSettings {
     pub rack: Option<String>,
     /// `advertised.listeners`.
     pub listeners: Vec<AdvertisedListener>,
+    /// `inter.broker.listener.name`.
+    pub inter_broker_listener: String,
     /// The ids of the log directories that are online.
     pub directories: Vec<Uuid>,
     /// The epoch that the last clean stop left behind.
@@ -145,6 +149,7 @@ struct Status {
     is_unregistered: bool,
     /// The time of the last answer to a heartbeat. Nobody is woken for it.
     answered: Option<Instant>,
+    pauses: Pauses,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -180,6 +185,7 @@ impl BrokerLifecycle {
             phase: Phase::Fenced,
             is_unregistered: false,
             answered: None,
+            pauses: Pauses::new(),
         });
         let shutdown_ms = parts.settings.controlled_shutdown_timeout_ms;
         let session_ms = parts.settings.session_timeout_ms;
@@ -275,6 +281,13 @@ impl BrokerLifecycle {
     }
 }
 
+impl Status {
+    fn is_sure(&self, heartbeat_interval: Duration) -> bool {
+        self.phase == Phase::Running
+            && self.answered.is_some_and(|at| at.elapsed() <= heartbeat_interval * SURE_HEARTBEATS)
+    }
+}
+
 impl Membership {
     /// Whether the cluster has removed the broker.
     pub fn is_lost(&self) -> bool {
@@ -284,10 +297,16 @@ impl Membership {
     /// Whether the broker has heard lately that it is in. Otherwise others may lead its partitions
     /// already, and it does not know.
     pub fn is_sure(&self) -> bool {
+        self.status.borrow().is_sure(self.heartbeat_interval)
+    }
+
+    /// The end of the last pause of this process, unless the broker [is sure](Self::is_sure).
+    pub fn unconfirmed_pause_end(&self) -> Option<Instant> {
         let status = self.status.borrow();
-        let answered = status.answered.map(|answered| answered.elapsed());
-        status.phase == Phase::Running
-            && answered.is_some_and(|ago| ago <= self.heartbeat_interval * SURE_HEARTBEATS)
+        match status.is_sure(self.heartbeat_interval) {
+            true => None,
+            false => status.pauses.last_end(self.heartbeat_interval),
+        }
     }
 
     /// Whether the controller has answered a heartbeat after that time.
@@ -315,6 +334,7 @@ impl Certainty {
             phase: Phase::Running,
             is_unregistered: false,
             answered: Some(Instant::now()),
+            pauses: Pauses::new(),
         });
         let heartbeat_interval = Duration::from_secs(u32::MAX.into());
         (Self(certainty), Membership { status, heartbeat_interval })
@@ -349,6 +369,8 @@ async fn live(
     };
     parts.broker_epoch.store(broker_epoch, Ordering::Release);
     status.send_modify(|status| status.broker_epoch = Some(broker_epoch));
+    let interval = Duration::from_millis(parts.settings.heartbeat_interval_ms);
+    let pauses = pauses::watch(status.clone(), interval);
     let heartbeats = Heartbeats {
         parts,
         broker_epoch,
@@ -358,7 +380,11 @@ async fn live(
         known_leaving: BTreeSet::new(),
         has_warned: false,
     };
-    heartbeats.run().await;
+    select! {
+        biased;
+        () = pauses => {}
+        () = heartbeats.run() => {}
+    }
 }
 
 /// The backoff after a number of consecutive failures.

@@ -3,7 +3,7 @@
 use super::{LifecycleError, LifecycleParts, LifecycleSettings, backoff, milliseconds_since};
 use crate::ControllerChannel;
 use context::metadata_log::CommittedMetadata;
-use metadata::features::broker_ranges;
+use metadata::features::{INTER_BROKER_LISTENER, broker_ranges};
 use net::transport::Address;
 use protocol::generated::broker_registration_request::{Feature, Listener};
 use protocol::generated::metadata::register_broker_record::BrokerEndpoint;
@@ -120,12 +120,17 @@ impl<'a> Registration<'a> {
             min_supported_version: min,
             max_supported_version: max,
         });
+        let inter_broker = Feature {
+            name: format!("{INTER_BROKER_LISTENER}{}", settings.inter_broker_listener).into(),
+            min_supported_version: 0,
+            max_supported_version: 1,
+        };
         BrokerRegistrationRequest {
             broker_id: settings.broker_id,
             cluster_id: settings.cluster_id.as_str().into(),
             incarnation_id: settings.incarnation_id,
             listeners: listeners.collect(),
-            features: features.collect(),
+            features: features.chain([inter_broker]).collect(),
             rack: settings.rack.as_deref().map(Into::into),
             is_migrating_zk_broker: false,
             log_dirs: settings.directories.clone(),

@@ -151,6 +151,10 @@ pub enum LevelError {
 /// is never finalized, so Kafka's controllers accept and ignore it.
 pub(crate) const LOG_REPORTS: &str = "klamm.log.reports";
 
+/// A broker registers a feature with this prefix and the name of its inter-broker listener, which
+/// a dedicated controller need not have in its own configuration. It is never finalized either.
+pub const INTER_BROKER_LISTENER: &str = "klamm.inter.broker.listener:";
+
 /// The supported levels of each feature, as in registrations: name, lowest and highest level.
 pub fn supported_ranges() -> Vec<(&'static str, i16, i16)> {
     let version = MetadataVersion::MIN.level()..=MetadataVersion::LATEST.level();

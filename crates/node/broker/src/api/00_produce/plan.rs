@@ -117,6 +117,12 @@ impl Plan {
             topics,
         })
     }
+
+    /// The partitions to which batches are to be appended.
+    pub(super) fn partitions(&self) -> impl Iterator<Item = &Arc<LocalPartition>> {
+        let planned = self.topics.iter().flat_map(|topic| &topic.partitions);
+        planned.filter_map(|planned| Some(&planned.append.as_ref().ok()?.partition))
+    }
 }
 
 impl Planner<'_> {
