@@ -10,7 +10,9 @@ use protocol::ids::Offset;
 use thiserror::Error;
 
 use super::window::RecordState;
-use super::{DeadLetterCause, SharePartition, ShareSettings, WriteId, released_state};
+use super::{
+    DeadLetterCause, DropCause, Dropped, SharePartition, ShareSettings, WriteId, released_state,
+};
 
 /// The offset has no record.
 const GAP: i8 = 0;
@@ -127,6 +129,11 @@ impl SharePartition {
                     _ => RecordState::Archived,
                 };
                 span.change(state, write);
+                self.dropped.extend(match kind {
+                    RELEASE => Dropped::of_archived(span, DropCause::DeliveryLimit),
+                    REJECT => Dropped::of_archived(span, DropCause::Rejected),
+                    _ => None,
+                });
                 awaited = Some(write);
             }
         }

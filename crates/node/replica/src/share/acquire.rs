@@ -13,7 +13,11 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::window::{RecordState, Span};
-use super::{SharePartition, ShareSettings};
+use super::{DropCause, Dropped, SharePartition, ShareSettings};
+
+/// The number of spans from which the window takes no further batch. The share coordinator stores
+/// all spans in one record, 20 bytes each, and Apache Kafka writes no record above 1 MiB.
+pub(super) const SPAN_COUNT_MAX: usize = 10_000;
 
 /// A batch of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -85,10 +89,11 @@ impl SharePartition {
 
     pub fn acquire(&mut self, settings: &ShareSettings, request: &Acquisition<'_>) -> Delivery {
         if self.window.spans().is_empty() {
-            self.started_ms = request.now_ms;
+            self.progress_ms = request.now_ms;
         }
         let mut delivery = Delivery::default();
         let mut position = request.fetch_offset.max(self.window.start());
+        let mut room = settings.window_size_max - self.unfinished_size();
         for LogBatch { offsets, is_deliverable } in request.batches {
             let batch = offsets.start.max(position)..offsets.end.max(position);
             let is_unfair = !request.is_record_limit
@@ -99,8 +104,11 @@ impl SharePartition {
             }
             self.archive(position..batch.start);
             position = batch.end;
-            if batch.start >= self.window.end() && !self.has_room(settings) {
+            if batch.start >= self.window.end() && (room <= 0 || !self.has_room_for_spans()) {
                 break;
+            }
+            if *is_deliverable {
+                room -= (batch.end.0 - batch.start.max(self.window.end()).0).max(0);
             }
             if !is_deliverable {
                 self.archive(batch);
@@ -126,7 +134,12 @@ impl SharePartition {
 
     /// Archives the available records that retention has deleted.
     pub fn skip_to(&mut self, log_start_offset: Offset) {
-        self.archive(self.window.start()..log_start_offset);
+        for span in self.window.isolate(self.window.start()..log_start_offset) {
+            if span.state == RecordState::Available {
+                span.change(RecordState::Archived, self.open_write);
+                self.dropped.extend(Dropped::of_archived(span, DropCause::Deleted));
+            }
+        }
     }
 
     /// Adds the available records of a batch to a delivery. Returns whether it may grow further.
@@ -179,7 +192,17 @@ impl SharePartition {
     }
 
     pub(super) fn has_room(&self, settings: &ShareSettings) -> bool {
-        self.window.size() < settings.window_size_max
+        self.unfinished_size() < settings.window_size_max && self.has_room_for_spans()
+    }
+
+    /// The offsets of the window that are not done, or whose outcome is not stored yet.
+    pub(super) fn unfinished_size(&self) -> i64 {
+        let spans = self.window.spans().iter();
+        spans.filter(|span| !span.is_done() || span.write > self.stored_write).map(Span::size).sum()
+    }
+
+    fn has_room_for_spans(&self) -> bool {
+        self.window.spans().len() < SPAN_COUNT_MAX
     }
 }
 

@@ -19,11 +19,13 @@
 //! - A record that is acknowledged or archived stays so.
 //!
 //! Departures from Kafka: a write has the start offset after its changes, not before them; control
-//! batches are archived here instead of being left to the consumer.
+//! batches are archived here instead of being left to the consumer; and finished records do not
+//! count toward the limit of the window, so one slow record does not stop the others.
 
 mod acknowledge;
 mod acquire;
 mod dead_letters;
+mod dropped;
 mod lease;
 mod status;
 #[cfg(test)]
@@ -40,6 +42,7 @@ use protocol::ids::Offset;
 pub use acknowledge::{Acknowledgement, AcknowledgementError};
 pub use acquire::{AcquiredRange, Acquisition, Delivery, LogBatch};
 pub use dead_letters::{DeadLetterCause, DeadLetters};
+pub use dropped::{DropCause, Dropped};
 pub use lease::LEASE_MS;
 use lease::Lease;
 pub use status::{BlockCause, Blocker, ShareCounts, ShareTotals};
@@ -53,7 +56,8 @@ pub struct ShareSettings {
     pub lock_duration_ms: u64,
     /// `share.delivery.count.limit`.
     pub delivery_count_limit: i16,
-    /// `share.partition.max.record.locks`: the size from which the window takes no further batch.
+    /// `share.partition.max.record.locks`: the unfinished offsets from which the window takes no
+    /// further batch.
     pub window_size_max: i64,
     /// `share.renew.acknowledge.enable`.
     pub can_renew: bool,
@@ -87,8 +91,10 @@ pub struct SharePartition {
     open_write: WriteId,
     stored_write: WriteId,
     lease: Lease,
-    /// The time at which the oldest record of the window became that, on the monotonic clock.
-    started_ms: u64,
+    /// The monotonic time at which a record was last finished, or the window was empty.
+    progress_ms: u64,
+    /// The records that were given up since the last call of [`Self::take_dropped`].
+    dropped: Vec<Dropped>,
     /// A leader that loads the share partition again keeps them.
     pub totals: ShareTotals,
 }
@@ -103,7 +109,8 @@ impl SharePartition {
             open_write: WriteId(1),
             stored_write: WriteId(0),
             lease: Lease::NONE,
-            started_ms: now_ms,
+            progress_ms: now_ms,
+            dropped: Vec::new(),
             totals: ShareTotals::default(),
         }
     }
@@ -153,13 +160,12 @@ impl SharePartition {
 
     /// The share coordinator has stored a write.
     pub fn on_stored(&mut self, now_ms: u64, id: WriteId) {
-        let start = self.window.start();
+        if self.window.spans().iter().any(|span| span.write == id && span.is_done()) {
+            self.progress_ms = now_ms;
+        }
         self.stored_write = id;
         self.lease.on_stored();
         self.window.settle(id);
-        if self.window.start() != start {
-            self.started_ms = now_ms;
-        }
     }
 
     /// The time of the next call to [`Self::expire`] and [`Self::blocker`], on the monotonic clock.
@@ -207,6 +213,7 @@ impl SharePartition {
         for span in self.window.spans_mut() {
             if span.lock().is_some_and(|(holder, deadline_ms)| ends(holder, deadline_ms)) {
                 span.change(released_state(span, settings), self.open_write);
+                self.dropped.extend(Dropped::of_archived(span, DropCause::DeliveryLimit));
                 count += span.size().unsigned_abs();
             }
         }

@@ -7,7 +7,8 @@ use protocol::ids::Offset;
 use super::window::{RecordState, Span};
 use super::{SharePartition, ShareSettings};
 
-/// The oldest record of a full window counts as blocking it after this time.
+/// The oldest record of a full window counts as blocking it when no record has been finished for
+/// this time.
 const BLOCKED_AFTER_MS: u64 = 10_000;
 
 /// Numbers of records since the leader began to serve the share partition.
@@ -23,7 +24,7 @@ pub struct ShareTotals {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ShareCounts {
-    /// The number of offsets in the window.
+    /// The number of unfinished offsets in the window.
     pub window_size: u64,
     pub span_count: usize,
     /// The number of offsets that members hold.
@@ -53,7 +54,7 @@ impl SharePartition {
         let spans = self.window.spans();
         let locked: i64 = spans.iter().filter(|it| it.lock().is_some()).map(Span::size).sum();
         ShareCounts {
-            window_size: self.window.size().unsigned_abs(),
+            window_size: self.unfinished_size().unsigned_abs(),
             span_count: spans.len(),
             locked: locked.unsigned_abs(),
             totals: self.totals,
@@ -79,9 +80,9 @@ impl SharePartition {
     /// have to renew their locks.
     pub(super) fn blocked_from_ms(&self, settings: &ShareSettings) -> Option<u64> {
         (!self.has_room(settings)).then(|| {
-            let is_busy = self.counts().locked * 2 > self.window.size().unsigned_abs();
+            let is_busy = self.counts().locked * 2 > self.unfinished_size().unsigned_abs();
             let busy_ms = if is_busy { settings.lock_duration_ms } else { 0 };
-            self.started_ms.saturating_add(BLOCKED_AFTER_MS.max(busy_ms))
+            self.progress_ms.saturating_add(BLOCKED_AFTER_MS.max(busy_ms))
         })
     }
 }

@@ -132,18 +132,53 @@ fn members_get_whole_batches_unless_the_record_limit_is_strict() {
 }
 
 #[test]
-fn one_record_in_flight_blocks_a_full_window() {
-    let mut queue = Queue::new(20);
+fn only_unfinished_records_fill_the_window() {
+    let mut queue = Queue::new(30);
     assert_eq!(queue.fetch("a", 500), [(0, 99, 1)]);
     queue.acknowledge("a", 1, 99, ACCEPT);
+    assert_eq!(queue.fetch("b", 500), [], "the room waits for the write");
     let write = queue.store().unwrap();
     assert_eq!((write.start_offset, write.delivery_complete_count), (Offset(0), 99));
+    assert_eq!(queue.fetch("b", 500), [(100, 199, 1)]);
     assert_eq!(queue.fetch("b", 500), []);
     queue.acknowledge("a", 0, 0, REJECT);
-    assert_eq!(queue.fetch("b", 500), [], "the start waits for the write");
     let write = queue.store().unwrap();
     assert_eq!((write.start_offset, write.batches), (Offset(100), vec![]));
-    assert_eq!(queue.fetch("b", 500), [(100, 199, 1)]);
+}
+
+#[test]
+fn the_window_closes_before_its_ranges_outgrow_one_record() {
+    // The first record is unfinished, and the outcomes of the others alternate.
+    let outcome = |offset: i64| StateBatch {
+        first_offset: offset,
+        last_offset: offset,
+        delivery_state: [2, 4][offset as usize % 2],
+        delivery_count: 1,
+    };
+    let end = acquire::SPAN_COUNT_MAX as i64;
+    let mut queue = Queue::new(end / 10 + 1);
+    queue.share = SharePartition::load(0, Offset::ZERO, &Vec::from_iter((1..end).map(outcome)));
+    assert_eq!((queue.fetch("a", 500), queue.fetch("b", 500)), (vec![(0, 0, 1)], vec![]));
+    queue.acknowledge("a", 0, 0, ACCEPT);
+    queue.store();
+    assert_eq!(queue.fetch("b", 500), [(end, end + 9, 1)]);
+}
+
+#[test]
+fn records_that_are_given_up_without_a_letter_are_reported_once() {
+    use DropCause::{Deleted, DeliveryLimit, Rejected};
+    let mut queue = Queue::new(1);
+    queue.settings.delivery_count_limit = 1;
+    queue.fetch("a", 10);
+    queue.acknowledge_all("a", &[acknowledgement(0, 3, &[REJECT, RELEASE, ACCEPT, 0])]);
+    queue.pass(1_000);
+    queue.share.skip_to(Offset(25));
+    let dropped = queue.share.take_dropped().into_iter();
+    let dropped =
+        Vec::from_iter(dropped.map(|it| (it.offsets.start.0..it.offsets.end.0, it.cause)));
+    let expected =
+        [(0..1, Rejected), (1..2, DeliveryLimit), (4..10, DeliveryLimit), (10..25, Deleted)];
+    assert_eq!((dropped, queue.share.take_dropped()), (expected.into(), vec![]));
 }
 
 #[test]
@@ -402,13 +437,14 @@ fn a_withdrawn_delivery_does_not_count_and_nothing_is_acquired_while_a_write_fai
 }
 
 #[test]
-fn a_record_blocks_a_full_window_once_most_others_are_done() {
+fn the_oldest_record_blocks_a_full_window_once_no_record_is_finished() {
     let mut queue = Queue::new(20);
     queue.settings.lock_duration_ms = 60_000;
+    queue.settings.release_backoff = Backoff::from_millis(60_000, 60_000);
     queue.fetch("a", 10);
     queue.fetch("b", 90);
     assert_eq!(queue.share.blocker(&queue.settings, 50_000), None);
-    queue.acknowledge("b", 10, 99, ACCEPT);
+    queue.acknowledge("b", 10, 99, RELEASE);
     queue.acknowledge("a", 0, 0, ACCEPT);
     queue.pass(1_000);
     queue.store();

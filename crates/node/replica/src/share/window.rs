@@ -184,10 +184,6 @@ impl Window {
         self.spans.last().map_or(self.start, |span| span.end)
     }
 
-    pub(super) fn size(&self) -> i64 {
-        self.end().0 - self.start.0
-    }
-
     /// Makes `offset` a boundary, and returns the number of spans before it.
     fn split_at(&mut self, offset: Offset) -> usize {
         let index = self.spans.partition_point(|span| span.end <= offset);
