@@ -60,6 +60,7 @@ pub use groups::removed_member::{RemovalCause, RemovedMember};
 pub use groups::replicated::offsets::{CommittedOffset, OffsetKey};
 pub use groups::replicated::{ReplayError, ReplicatedState};
 pub use groups::response::{Caller, Completed, Effects, Response};
+pub use groups::share::backlog::BacklogWatch;
 pub use groups::share::offsets::StateChange;
 pub use groups::streams::requests::{StreamsHeartbeat, WAITING_INTERVAL_MS};
 pub use groups::topics::{Topic, Topics};

@@ -37,6 +37,7 @@ use crate::groups::replicated::{ReplayError, ReplicatedState};
 use crate::groups::response::{Completed, Effects, Response, Waiter, join_error, sync_error};
 use crate::groups::streams::requests::SoftState;
 use crate::groups::timer::Timer;
+use crate::groups::topic_partition::PartitionSet;
 use crate::groups::topics::Topics;
 use crate::life::Life;
 use crate::names::GroupId;
@@ -63,6 +64,8 @@ pub struct Coordinator {
     pub(crate) are_topics_known: bool,
     /// The version of the topics that each consumer or share group was last compared with.
     pub(crate) seen_topics: BTreeMap<GroupId, i64>,
+    /// The partitions with a backlog, for each share group that has any.
+    pub(crate) share_backlogs: BTreeMap<GroupId, PartitionSet>,
     pub(crate) histories: Histories,
     pub(crate) timers: Timers<Timer>,
     /// The key at which the search for expired offsets continues; none between two searches.
@@ -105,6 +108,7 @@ impl Coordinator {
             topics: Topics::default(),
             are_topics_known: false,
             seen_topics: BTreeMap::new(),
+            share_backlogs: BTreeMap::new(),
             histories: Histories::default(),
             timers: Timers::default(),
             expiry_cursor: None,

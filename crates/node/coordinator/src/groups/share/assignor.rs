@@ -3,6 +3,7 @@
 //! Invariants, for each such set of topics:
 //! - Every partition has the same number of members, the lowest that leaves no member idle.
 //! - Members keep their previous partitions as far as an even distribution allows.
+//! - In addition, each member without a backlog gets one of the partitions that have one.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +20,11 @@ pub(super) struct Subscriber<'a> {
 }
 
 /// Returns the partitions of each member, in the order of `members`.
-pub(super) fn assign(members: &[Subscriber<'_>], assignable: &PartitionSet) -> Vec<PartitionSet> {
+pub(super) fn assign(
+    members: &[Subscriber<'_>],
+    assignable: &PartitionSet,
+    backlog: &PartitionSet,
+) -> Vec<PartitionSet> {
     let mut subscribers: BTreeMap<Uuid, Vec<usize>> = BTreeMap::new();
     for (index, member) in members.iter().enumerate() {
         for topic_id in &member.topics {
@@ -33,7 +38,12 @@ pub(super) fn assign(members: &[Subscriber<'_>], assignable: &PartitionSet) -> V
     let mut assignment = vec![PartitionSet::new(); members.len()];
     for (indexes, partitions) in pools.iter().filter(|(_, partitions)| !partitions.is_empty()) {
         let previous: Vec<_> = indexes.iter().map(|index| members[*index].previous).collect();
-        for (index, assigned) in indexes.iter().zip(distribute(&previous, partitions)) {
+        let mut shared = partitions.iter().filter(|id| backlog.contains(id)).cycle().peekable();
+        let has_backlog = shared.peek().is_some();
+        for (index, mut assigned) in indexes.iter().zip(distribute(&previous, partitions)) {
+            if has_backlog && assigned.is_disjoint(backlog) {
+                assigned.extend(shared.next());
+            }
             assignment[*index].extend(assigned);
         }
     }
@@ -92,7 +102,7 @@ mod tests {
     fn assign_one_topic(previous: &[PartitionSet], count: usize) -> Vec<PartitionSet> {
         let members =
             previous.iter().map(|previous| Subscriber { topics: [topic(1)].into(), previous });
-        assign(&members.collect::<Vec<_>>(), &partitions(1, count))
+        assign(&members.collect::<Vec<_>>(), &partitions(1, count), &PartitionSet::new())
     }
 
     proptest! {
@@ -125,6 +135,16 @@ mod tests {
         let members = [[topic(1)].into(), [topic(2), topic(3)].into()];
         let members = members.map(|topics| Subscriber { topics, previous });
         let assignable = &partitions(1, 2) | &partitions(2, 1);
-        assert_eq!(assign(&members, &assignable), [partitions(1, 2), partitions(2, 1)]);
+        let assignment = assign(&members, &assignable, &partitions(1, 1));
+        assert_eq!(assignment, [partitions(1, 2), partitions(2, 1)]);
+    }
+
+    #[test]
+    fn idle_members_are_spread_over_the_partitions_with_a_backlog() {
+        let previous = &PartitionSet::new();
+        let members = [(); 6].map(|()| Subscriber { topics: [topic(1)].into(), previous });
+        let assignment = assign(&members, &partitions(1, 6), &partitions(1, 2));
+        let sharing = |id| assignment.iter().filter(|assigned| assigned.contains(&id)).count();
+        assert_eq!(Vec::from_iter(partitions(1, 6).into_iter().map(sharing)), [3, 3, 1, 1, 1, 1]);
     }
 }

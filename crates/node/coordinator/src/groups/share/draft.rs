@@ -107,6 +107,10 @@ impl ShareDraft {
         self.change(self.target_key(id), None);
         self.change(self.member_key(id), None);
         self.put_epoch(self.group.epoch.saturating_add(1), topics);
+        // No heartbeat will compute the target of an empty group (KAFKA-20442).
+        if self.group.members.is_empty() {
+            self.put_target_epoch(0);
+        }
     }
 
     pub(super) fn metadata_hash(&self, topics: &Topics) -> i64 {

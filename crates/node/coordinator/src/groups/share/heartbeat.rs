@@ -28,6 +28,7 @@ pub(super) struct Heartbeat<'a> {
     pub(super) caller: &'a Caller<'a>,
     pub(super) now_ms: i64,
     pub(super) topics: &'a Topics,
+    pub(super) backlog: &'a PartitionSet,
     /// Whether topics or initialized partitions may have changed since the last heartbeat.
     pub(super) are_topics_new: bool,
     pub(super) size_max: usize,
@@ -179,12 +180,7 @@ impl ShareDraft {
         {
             return;
         }
-        let members = group.members.iter().map(|(id, member)| Subscriber {
-            topics: member.topic_ids(heartbeat.topics),
-            previous: group.target_of(id),
-        });
-        let assignment =
-            assignor::assign(&members.collect::<Vec<_>>(), &group.state_topics.initialized);
+        let assignment = group.assign(heartbeat.topics, heartbeat.backlog);
         for (id, partitions) in group.members.keys().zip(assignment) {
             if group.targets.get(id).is_none_or(|target| **target != partitions) {
                 self.put_target(id, &partitions);
@@ -219,6 +215,21 @@ impl ShareDraft {
 }
 
 impl ShareGroup {
+    /// Whether a new target assignment would differ from the present one.
+    pub(super) fn has_other_target(&self, topics: &Topics, backlog: &PartitionSet) -> bool {
+        let mut targets = self.members.keys().zip(self.assign(topics, backlog));
+        targets.any(|(id, partitions)| *self.target_of(id) != partitions)
+    }
+
+    /// The partitions of each member, in the order of their ids.
+    fn assign(&self, topics: &Topics, backlog: &PartitionSet) -> Vec<PartitionSet> {
+        let members = self.members.iter().map(|(id, member)| Subscriber {
+            topics: member.topic_ids(topics),
+            previous: self.target_of(id),
+        });
+        assignor::assign(&members.collect::<Vec<_>>(), &self.state_topics.initialized, backlog)
+    }
+
     /// The partitions of subscribed topics that have no state yet.
     pub(super) fn uninitialized_partitions(&self, topics: &Topics) -> PartitionSet {
         let subscribed = self.subscriptions.keys().filter_map(|it| topics.with_name(it.as_str()));

@@ -148,6 +148,7 @@ impl Coordinator {
             caller,
             now_ms: now.wall_ms,
             topics: &self.topics,
+            backlog: self.share_backlog_of(&id),
             are_topics_new,
             size_max: self.share_groups.size_max,
             times,
@@ -176,8 +177,10 @@ impl Coordinator {
                 self.seen_topics.remove(&draft.id);
                 is_pending = true;
                 if self.check_no_state_change(&draft.id).is_ok() {
-                    let offsets = partitions.into_iter().map(|partition| (partition, -1));
-                    change = self.begin_initialization(now, draft, offsets.collect());
+                    let known = &draft.group.state_topics;
+                    let offsets = partitions.into_iter().map(|id| (id, known.start_offset_of(id)));
+                    let offsets = offsets.collect();
+                    change = self.begin_initialization(now, draft, offsets);
                 }
             }
         }

@@ -8,6 +8,7 @@
 //! file           decides on
 //! heartbeat      a heartbeat of a member
 //! assignor       the target assignment
+//! backlog        the partitions that idle members share
 //! state_topics   the share partitions whose state exists, is being created or is being deleted
 //! members        requests and deadlines of members
 //! offsets        requests that create, reset or delete that state
@@ -20,6 +21,7 @@
 //! - A partition is assigned only after its state is initialized.
 
 mod assignor;
+pub(crate) mod backlog;
 mod describe;
 pub(crate) mod draft;
 mod heartbeat;

@@ -43,6 +43,16 @@ impl StateTopics {
         }
     }
 
+    /// The start offset of a partition that has no state yet. A partition that was added to a topic
+    /// of the group starts at 0, so that none of its records is skipped (KAFKA-20742). For a new
+    /// topic, -1 leaves the offset to `share.auto.offset.reset`.
+    pub(super) fn start_offset_of(&self, partition: TopicIdPartition) -> i64 {
+        let has_topic = |set: &PartitionSet| of_topic(set, partition.topic_id).next().is_some();
+        let is_retry = self.initializing.contains(&partition);
+        let is_added = has_topic(&self.initialized) || has_topic(&self.initializing) && !is_retry;
+        if is_added { 0 } else { -1 }
+    }
+
     pub(super) fn begin_deletion(&mut self, topic_ids: &BTreeSet<Uuid>) {
         self.initializing.retain(|it| !topic_ids.contains(&it.topic_id));
         self.initialized.retain(|it| !topic_ids.contains(&it.topic_id));
