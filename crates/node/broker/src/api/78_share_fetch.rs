@@ -5,10 +5,12 @@
 //!   records. It has only partitions with acknowledgements, records or an error.
 //! - A fetch that renews locks or closes the session acquires nothing.
 //! - `BatchSize` is ignored: each range of acquired records is as long as possible.
-//! - A throttled client still gets its records. Kafka keeps them locked and sends none.
+//! - A client that is over its quota acquires nothing. Kafka locks the records and sends none.
 
 #[path = "78_share_fetch/acquiring.rs"]
 mod acquiring;
+#[path = "78_share_fetch/quota.rs"]
+mod quota;
 #[path = "78_share_fetch/response.rs"]
 mod response;
 
@@ -23,7 +25,7 @@ use protocol::ErrorCode;
 use protocol::generated::{ShareFetchRequest, ShareFetchResponse};
 use storage::directories::TopicIdPartition;
 
-use super::share_groups::{check_member, settings_of, warn_of_unused_dead_letter_topic};
+use super::share_groups::{check_member, settings_of};
 use super::share_sessions::{Acknowledgements, Resolver};
 use crate::api::{Call, Unanswerable, answer, later};
 use crate::broker::Broker;
@@ -52,6 +54,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         broker: Arc::clone(&broker),
         context: call.context.clone(),
         throttle: call.throttle,
+        quota_wait: Duration::ZERO,
         limits: limits_of(&broker, &call, &request),
         watchlist: begin_fetch(&session, &request, &settings),
         session,
@@ -62,7 +65,9 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
     if request.share_session_epoch == FINAL_EPOCH || unknown_count > UNKNOWN_COUNT_MAX {
         broker.shares.sessions.close(&fetch.session);
     }
-    if request.share_session_epoch == FINAL_EPOCH || request.is_renew_ack {
+    fetch.quota_wait = fetch.remaining_quota_wait();
+    let is_over_quota = !fetch.quota_wait.is_zero();
+    if request.share_session_epoch == FINAL_EPOCH || request.is_renew_ack || is_over_quota {
         fetch.targets.clear();
         fetch.limits.records_max = 0;
     }
@@ -93,9 +98,6 @@ fn session_of(
         return broker.shares.sessions.resume(group, member, request.share_session_epoch);
     }
     let guard = broker.shares.sessions.open(group, member)?;
-    if guard.is_first_of_group {
-        warn_of_unused_dead_letter_topic(broker, group);
-    }
     let session = Arc::clone(&guard.session);
     let guards = &mut ConnectionState::of(&call.context.connection).share_sessions;
     guards.retain(|guard| guard.session.is_open());

@@ -10,9 +10,8 @@
 use crate::api::group_types::GroupType;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-use std::time::Duration;
 
-use coordinator::share_state::{SharePartitionKey, ShareState, StateRequest};
+use coordination::shares::Progress;
 use coordinator::{Coordinator, GroupId};
 use futures_util::{StreamExt, stream};
 use metadata::topic_names::SHARE_GROUP_STATE;
@@ -23,11 +22,7 @@ use protocol::generated::describe_share_group_offsets_response::{
     DescribeShareGroupOffsetsResponsePartition as PartitionEntry,
     DescribeShareGroupOffsetsResponseTopic as TopicEntry,
 };
-use protocol::generated::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
-use protocol::generated::{
-    DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse, ListOffsetsRequest,
-};
-use protocol::ids::BrokerId;
+use protocol::generated::{DescribeShareGroupOffsetsRequest, DescribeShareGroupOffsetsResponse};
 use protocol::{Collect, ErrorCode, Uuid};
 use tokio::sync::oneshot::error::RecvError;
 
@@ -37,11 +32,8 @@ use crate::api::{Call, Unanswerable};
 use crate::broker::Broker;
 use context::authorisation::{Operation, Resource};
 
-const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 /// Bounds the memory of a request: a topic needs some KiB while it is described.
 const CONCURRENT_TOPICS_MAX: usize = 64;
-/// The timestamp in ListOffsets for the end of a partition.
-const LATEST: i64 = -1;
 
 /// The partitions of each topic.
 type Selection = BTreeMap<String, BTreeSet<i32>>;
@@ -149,36 +141,13 @@ async fn describe_topic(
     let topic = topics.by_name(&name).filter(|_| is_allowed);
     let may_have_state = !group.as_str().is_empty() && topics.by_name(SHARE_GROUP_STATE).is_some();
     if let Some(topic) = topic.filter(|_| may_have_state) {
-        let requests =
-            indexes.iter().filter(|it| topic.partitions.contains_key(*it)).map(|&partition| {
-                let key = SharePartitionKey { group: group.clone(), topic_id: topic.id, partition };
-                (key, StateRequest::Summarize)
-            });
-        let mut by_leader: BTreeMap<i32, BTreeMap<i32, Arc<ShareState>>> = BTreeMap::new();
-        for (SharePartitionKey { partition, .. }, result) in
-            broker.shares.state.send_all(requests.collect()).await
+        for (index, progress) in broker.shares.progress(group, topic, Vec::from_iter(indexes)).await
         {
-            match result {
-                Ok(state) if state.start_offset < 0 => {}
-                Ok(state) => {
-                    let leader = topic.partitions[&partition].leader;
-                    by_leader.entry(leader).or_default().insert(partition, state);
-                }
-                Err(error_code) => {
-                    entries.insert(partition, without_offset(partition, error_code));
-                }
-            }
-        }
-        for (leader, states) in by_leader {
-            let ends =
-                end_offsets(broker, BrokerId(leader), &name, states.keys().copied().collect())
-                    .await;
-            for (index, state) in states {
-                entries.insert(
-                    index,
-                    with_lag(index, &state, ends.as_ref().and_then(|it| it.get(&index))),
-                );
-            }
+            let entry = match progress {
+                Ok(progress) => with_lag(index, &progress),
+                Err(error_code) => without_offset(index, error_code),
+            };
+            entries.insert(index, entry);
         }
     }
     TopicEntry {
@@ -188,39 +157,12 @@ async fn describe_topic(
     }
 }
 
-/// The end offsets that a leader reports; none if it does not respond.
-async fn end_offsets(
-    broker: &Broker,
-    leader: BrokerId,
-    topic: &str,
-    indexes: Vec<i32>,
-) -> Option<BTreeMap<i32, i64>> {
-    let partitions = indexes.into_iter().map(|partition_index| ListOffsetsPartition {
-        partition_index,
-        timestamp: LATEST,
-        ..ListOffsetsPartition::default()
-    });
-    let topics = vec![ListOffsetsTopic { name: topic.into(), partitions: partitions.collect() }];
-    let request = ListOffsetsRequest { replica_id: -1, topics, ..ListOffsetsRequest::default() };
-    let response = broker.shares.leaders.ask(leader, LEADER_TIMEOUT, |_| request).await.ok()?;
-    let partitions = response.decode().ok()?.topics.into_iter().flat_map(|topic| topic.partitions);
-    let found = partitions.filter(|partition| partition.error_code == ErrorCode::NONE);
-    Some(found.map(|partition| (partition.partition_index, partition.offset)).collect_map())
-}
-
-/// The lag is -1 if the end offset or the number of completed records is unknown.
-fn with_lag(
-    partition_index: i32,
-    state: &ShareState,
-    end: Option<&i64>,
-) -> PartitionEntry<'static> {
-    let done_end = state.start_offset.saturating_add(state.delivery_complete_count.into());
-    let end = end.filter(|_| state.delivery_complete_count >= 0);
+fn with_lag(partition_index: i32, progress: &Progress) -> PartitionEntry<'static> {
     PartitionEntry {
         partition_index,
-        start_offset: state.start_offset,
-        leader_epoch: state.leader_epoch,
-        lag: end.map_or(-1, |end| end.saturating_sub(done_end).max(0)),
+        start_offset: progress.state.start_offset,
+        leader_epoch: progress.state.leader_epoch,
+        lag: progress.lag().unwrap_or(-1),
         ..PartitionEntry::default()
     }
 }

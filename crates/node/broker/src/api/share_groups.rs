@@ -8,7 +8,6 @@ use std::sync::Arc;
 use config::ShareGroupSettings;
 use coordinator::share_state::{SharePartitionKey, StateRequest};
 use coordinator::{Coordinator, Effects, GroupError, GroupId, StateChange, WaiterId};
-use metadata::features::SHARE_VERSION;
 use metadata::topic_names::SHARE_GROUP_STATE;
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
@@ -20,9 +19,8 @@ use tracing::warn;
 use super::coordinated::own;
 use crate::broker::Broker;
 use context::authorisation::Operation;
+use coordination::shares::supports_dead_letters;
 
-/// The level of `share.version`.
-const FIRST_WITH_DEAD_LETTERS: i16 = 2;
 /// The length of a UUID in its usual form.
 const MEMBER_ID_LENGTH_MAX: usize = 36;
 
@@ -42,28 +40,10 @@ pub(super) fn check_member(
 }
 
 pub(super) fn settings_of(broker: &Broker, group: &str) -> ShareGroupSettings {
-    let mut settings = configured_settings(broker, group);
-    settings.has_dead_letter_topic &= supports_dead_letters(broker);
-    settings
-}
-
-pub(super) fn warn_of_unused_dead_letter_topic(broker: &Broker, group: &str) {
-    if configured_settings(broker, group).has_dead_letter_topic && !supports_dead_letters(broker) {
-        warn!(
-            group,
-            "the dead-letter topic is not used: upgrade the feature share.version to \
-             {FIRST_WITH_DEAD_LETTERS}"
-        );
-    }
-}
-
-fn configured_settings(broker: &Broker, group: &str) -> ShareGroupSettings {
     let (published, config) = (broker.metadata.current(), broker.config.current());
-    config.config().groups.share.of_group(published.group_values(group))
-}
-
-fn supports_dead_letters(broker: &Broker) -> bool {
-    broker.metadata.current().image.features().level(SHARE_VERSION) >= FIRST_WITH_DEAD_LETTERS
+    let mut settings = config.config().groups.share.of_group(published.group_values(group));
+    settings.has_dead_letter_topic &= supports_dead_letters(&published.image);
+    settings
 }
 
 /// Has the group coordinator `begin` a change of a group's state, and carries the change out.

@@ -20,6 +20,8 @@ pub struct BrokerHalf {
     pub(super) upkeep: BackgroundTasks,
     pub(super) scrubbing: BackgroundTasks,
     pub(super) tiering: BackgroundTasks,
+    /// Measures the backlogs of share groups until it is dropped.
+    pub(super) _backlogs: tokio::task::JoinSet<()>,
     pub broker: Arc<Broker>,
 }
 

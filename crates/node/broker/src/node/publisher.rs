@@ -118,6 +118,7 @@ impl MetadataPublisher for BrokerPublisher {
             self.groups.apply(&applied, delta, image, &self.partitions, version);
             self.transactions.apply(&applied, delta, image, &self.partitions, version);
             self.shares.coordinators.apply(&applied, delta, image, &self.partitions);
+            self.shares.check_settings(delta, image);
         })
     }
 

@@ -124,6 +124,7 @@ impl Starting {
         self.show_gauges(&broker, &replication, &lifecycle);
         self.telemetry.set_broker_state(BrokerState::Recovery);
         let upkeep = self.start_upkeep(&partitions);
+        let backlogs = self.watch_backlogs(&broker);
         let mover = self.start_mover(&partitions, controller);
         let reporter = LogReporter::start(&partitions, controller.clone());
         let settled = |published: &Published| {
@@ -150,6 +151,7 @@ impl Starting {
             upkeep,
             scrubbing,
             tiering,
+            _backlogs: backlogs,
             broker,
         };
         Ok((half, follower, watch))
@@ -348,6 +350,14 @@ impl Starting {
             warn!("maintain the log of {partition}: {error}{causes}");
         };
         start_upkeep(partitions, settings::upkeep(&self.config), Arc::new(report))
+    }
+
+    fn watch_backlogs(&self, broker: &Broker) -> JoinSet<()> {
+        let (groups, metadata) = (Arc::clone(&broker.groups), Arc::clone(&self.metadata));
+        let has_metrics = self.config.metrics.listener.is_some();
+        let mut task = JoinSet::new();
+        task.spawn_boxed(Arc::clone(&broker.shares).watch_backlogs(groups, metadata, has_metrics));
+        task
     }
 
     fn start_scrubbing(

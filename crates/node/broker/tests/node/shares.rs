@@ -1,5 +1,6 @@
 //! Share groups on three brokers, from a member's requests to the share coordinator's log.
 
+mod backlogs;
 mod dead_letters;
 
 use super::cluster::{CONTROLLER, SECOND, address};
@@ -29,6 +30,7 @@ use replica::Acks;
 
 const KEYS: &str = "\
 offsets.topic.num.partitions=1
+group.share.assignment.interval.ms=0
 share.coordinator.state.topic.num.partitions=1
 errors.deadletterqueue.auto.create.topics.enable=true
 klamm.metrics.listener={address}:9404
@@ -51,6 +53,7 @@ struct Worker {
     error: ErrorCode,
     /// The base offsets of the batches in the last response.
     batches: Vec<i64>,
+    throttle_ms: i32,
 }
 
 fn leader_of(cluster: &Cluster, topic: &str) -> Option<i32> {
@@ -130,6 +133,7 @@ impl Worker {
             max_wait_ms: 500,
             error: ErrorCode::NONE,
             batches: Vec::new(),
+            throttle_ms: 0,
         }
     }
 
@@ -158,6 +162,7 @@ impl Worker {
         let response = self.connection.send(2, &request, 100 * SECOND).await.unwrap();
         let response = response.decode().unwrap();
         assert_eq!(response.error_code, ErrorCode::NONE);
+        self.throttle_ms = response.throttle_time_ms;
         let partitions = response.responses.into_iter().flat_map(|topic| topic.partitions);
         let partition = partitions.last().unwrap_or_default();
         assert_eq!(partition.error_code, self.error);
@@ -264,8 +269,12 @@ async fn every_entry_of_a_partition_in_a_write_is_stored() {
     };
     assert_eq!(write(&[(-1, 1), (-1, 3)]).await, [ErrorCode::NONE]);
     assert_eq!(write(&[(99, 4), (-1, 3)]).await, [ErrorCode::FENCED_STATE_EPOCH]);
-    let acquired = Worker::connect(&cluster, "b").await.fetch(10).await;
-    assert_eq!(acquired, [(0, 0, 1), (2, 2, 1), (4, 4, 1)]);
+    let mut other = Worker::connect(&cluster, "b").await;
+    // The new session finds that the state has changed, and its first delivery is withdrawn.
+    other.error = ErrorCode::NOT_LEADER_OR_FOLLOWER;
+    assert_eq!(other.fetch(10).await, []);
+    other.error = ErrorCode::NONE;
+    assert_eq!(other.fetch(10).await, [(0, 0, 1), (2, 2, 1), (4, 4, 1)]);
     cluster.stop().await;
 }
 
@@ -488,14 +497,15 @@ async fn a_waiting_fetch_gets_a_released_record_after_its_backoff() {
 async fn waiting_members_divide_the_window_and_a_slow_one_is_reported() {
     let cluster = start_cluster().await;
     configure_group(&cluster, "share.partition.max.record.locks", "100").await;
+    configure_group(&cluster, "share.release.backoff.ms", "60000").await;
     let (mut a, mut b) =
         (Worker::connect(&cluster, "a").await, Worker::connect(&cluster, "b").await);
     assert_eq!((a.fetch(1).await, b.fetch(1).await), (vec![], vec![]));
     produce(&cluster, 200).await;
     assert_eq!(a.fetch(1).await, [(0, 0, 1)]);
     assert_eq!(b.fetch(500).await, [(1, 50, 1)]);
-    assert_eq!(b.exchange(500, &[(1, 50, ACCEPT)]).await.1, [(51, 99, 1)]);
-    assert_eq!(b.exchange(500, &[(51, 99, ACCEPT)]).await.1, []);
+    assert_eq!(b.exchange(500, &[(1, 50, RELEASE)]).await.1, [(51, 99, 1)]);
+    assert_eq!(b.exchange(500, &[(51, 99, RELEASE)]).await.1, []);
     pass(10 * SECOND).await;
     let leader = broker(&cluster.brokers[cluster.leader()]);
     assert_eq!(

@@ -355,7 +355,7 @@ families! {
     SHARE_ACKNOWLEDGEMENTS, Counter, "kafka_server_sharegroupmetrics_recordacknowledgements_total",
         "Acknowledged records, by acktype: Accept, Release, Reject, Renew.";
     SHARE_IN_FLIGHT_RECORDS, Gauge, "kafka_server_sharepartitionmetrics_inflightmessagecount",
-        "Offsets in the window of a share partition.";
+        "Unfinished offsets in the window of a share partition.";
     SHARE_LOCK_TIMEOUTS, Counter, "kafka_server_sharepartitionmetrics_acquisitionlocktimeout_total",
         "Records whose locks have expired.";
     SHARE_IN_FLIGHT_BATCHES, Gauge, "kafka_server_sharepartitionmetrics_inflightbatchcount",
@@ -380,6 +380,12 @@ families! {
         "Offset below which a partition of __share_group_state has been deleted.";
     SHARE_REDELIVERIES, Counter, "klamm_share_redeliveries_total",
         "Deliveries of records after their first.";
+    SHARE_DROPPED_RECORDS, Counter, "klamm_share_dropped_records_total",
+        "Offsets given up without a dead letter, by reason: rejected, delivery_limit, deleted.";
+    SHARE_BACKLOG, Gauge, "klamm_share_backlog_records",
+        "Offsets of a partition that a share group has not finished.";
+    SHARE_OLDEST_AGE, Gauge, "klamm_share_oldest_record_age_seconds",
+        "Age of the oldest record that a share group has not finished; 0 if there is none.";
     SHARE_SESSION_EVICTIONS, Counter, "kafka_server_sharesessioncache_sharesessionevictions_total",
         "Share sessions that ended because their connection closed.";
     SHARE_LOAD_TIME, Summary, "kafka_server_sharegroupmetrics_partitionloadtimems",

@@ -7,9 +7,10 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use coordinator::GroupId;
 use protocol::sync::lock;
-use replica::share::{Acknowledgement, ShareCounts};
+use replica::share::{Acknowledgement, DropCause, ShareCounts};
 
 use super::Shares;
+use super::dropped::label_of;
 use super::partition::LedShare;
 use context::telemetry::{Exposition, families};
 
@@ -24,6 +25,7 @@ pub(super) struct ShareCounters {
     evictions: AtomicU64,
     /// Only groups with a dead-letter topic have an entry.
     dead_letters: Mutex<BTreeMap<GroupId, DeadLetterCounts>>,
+    dropped: Mutex<BTreeMap<(GroupId, DropCause), u64>>,
 }
 
 #[derive(Default)]
@@ -119,6 +121,10 @@ impl ShareCounters {
         self.evictions.fetch_add(1, Ordering::Relaxed);
     }
 
+    pub(super) fn count_dropped(&self, group: &GroupId, cause: DropCause, count: u64) {
+        *lock(&self.dropped).entry((group.clone(), cause)).or_default() += count;
+    }
+
     pub(super) fn count_dead_letters<T>(
         &self,
         group: &GroupId,
@@ -139,6 +145,10 @@ impl ShareCounters {
         exposition.sample(&families::SHARE_SESSION_EVICTIONS, &[], read(&self.evictions));
         let (load_count, load_ms) = self.load_ms.read();
         exposition.summary(&families::SHARE_LOAD_TIME, load_count, load_ms);
+        for ((group, cause), count) in &*lock(&self.dropped) {
+            let labels = [("group", group.as_str()), ("reason", label_of(*cause))];
+            exposition.sample(&families::SHARE_DROPPED_RECORDS, &labels, *count);
+        }
         for (group, counts) in &*lock(&self.dead_letters) {
             for (family, count) in [
                 (&families::DEAD_LETTERS, counts.written),
@@ -164,6 +174,7 @@ impl Shares {
         for share in self.sessions.partitions.all() {
             share.collect(exposition);
         }
+        self.backlogs.collect(exposition, self.sessions.partitions.environment.clock.wall_ms());
         self.coordinators.collect(exposition);
     }
 }

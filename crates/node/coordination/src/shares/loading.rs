@@ -18,6 +18,7 @@ use replica::share::{LEASE_MS, LogHistory, SharePartition, ShareTotals};
 use tracing::warn;
 
 use super::partition::{LedShare, Life};
+use super::rereading::StoredMark;
 use partitions::{LocalPartition, OffsetLookup, OffsetQuery};
 
 /// The backoff while a new leader does not know the end of its log yet (KIP-207).
@@ -38,7 +39,7 @@ impl LedShare {
         let began_ms = clock.monotonic_ms();
         while Arc::strong_count(&self) > 1 && self.check_leadership() {
             match Box::pin(self.try_load(offset_reset)).await {
-                Ok((mut core, state_epoch)) => {
+                Ok((mut core, stored)) => {
                     self.owner.counters.count_load(clock.monotonic_ms() - began_ms);
                     if !predecessor.has_same_epoch {
                         self.owner.environment.timers.sleep(Duration::from_millis(LEASE_MS)).await;
@@ -46,7 +47,7 @@ impl LedShare {
                     core.totals = predecessor.totals;
                     let mut state = self.lock();
                     if let Life::Loading = state.life {
-                        state.life = Life::Active { core, state_epoch };
+                        state.life = Life::Active { core, stored };
                         state.notify_fetches();
                         // The last leader may have left dead letters.
                         self.change(&mut state, |_, _| ());
@@ -62,11 +63,10 @@ impl LedShare {
         self.end_once(None);
     }
 
-    /// Returns the state epoch too.
     async fn try_load(
         &self,
         offset_reset: OffsetReset,
-    ) -> Result<(SharePartition, i32), ErrorCode> {
+    ) -> Result<(SharePartition, StoredMark), ErrorCode> {
         let stored = self.read_valid_state().await?;
         let start_offset = match stored.start_offset {
             // Boxed, since thousands of loads may wait at once, and this future is the largest.
@@ -76,10 +76,12 @@ impl LedShare {
         let now_ms = self.owner.environment.clock.monotonic_ms();
         let core = SharePartition::load(now_ms, start_offset, &batches_of(&stored));
         let update = self.update_of(&core.first_write(), stored.state_epoch)?;
+        let mut mark = StoredMark::of(&stored);
         if stored.start_offset < 0 || update.lineage != stored.lineage {
+            mark = mark.after(&update);
             self.send(&StateRequest::Write(update)).await?;
         }
-        Ok((core, stored.state_epoch))
+        Ok((core, mark))
     }
 
     /// Reads the state, fences earlier leaders, and restarts a state that the log has lost.

@@ -11,12 +11,16 @@
 //! Invariant: a share partition is in memory while a session holds it or it has locks or pending
 //! writes. An idle one has no task and no timer.
 
+mod backlog;
 mod dead_letters;
+mod dropped;
 mod gauges;
 mod loading;
 mod log_batches;
 mod partition;
+mod progress;
 mod reading;
+mod rereading;
 mod session;
 mod state_client;
 mod state_messages;
@@ -24,21 +28,25 @@ mod status;
 mod storing;
 mod watchlist;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
+use metadata::image::{MetadataDelta, MetadataImage};
 use net::connector::Connector;
+use protocol::sync::lock;
 
 use crate::coordinators::share_state::ShareCoordinators;
 use context::broker_peers::BrokerPeers;
 use context::effective_config::EffectiveConfig;
 use context::environment::Environment;
 use context::metadata_cache::MetadataCache;
-use dead_letters::DeadLetterTopics;
+use dead_letters::{DeadLetterTopics, UnusedTopics};
 use partition::SharePartitions;
 use session::Sessions;
 use state_client::StateClient;
 
+pub use dead_letters::supports_dead_letters;
 pub use partition::{AcknowledgeFailure, LedShare};
+pub use progress::Progress;
 pub use reading::{Acquired, Polled, ShareRead};
 pub use session::{FINAL_EPOCH, INITIAL_EPOCH, Session, SessionGuard};
 pub use watchlist::Watchlist;
@@ -48,7 +56,9 @@ pub struct Shares {
     pub state: Arc<StateClient>,
     pub sessions: Arc<Sessions>,
     /// For the end offsets from which the lag is computed.
-    pub leaders: BrokerPeers,
+    leaders: BrokerPeers,
+    backlogs: backlog::Published,
+    unused_topics: Mutex<UnusedTopics>,
 }
 
 impl Shares {
@@ -75,6 +85,18 @@ impl Shares {
         };
         let partitions = SharePartitions::new(environment, &state, dead_letter_topics);
         let sessions = Sessions::new(config.groups.share.sessions_max, partitions);
-        Self { coordinators, state, sessions, leaders: peers("share-lag") }
+        Self {
+            coordinators,
+            state,
+            sessions,
+            leaders: peers("share-lag"),
+            backlogs: backlog::Published::default(),
+            unused_topics: Mutex::new(UnusedTopics::new(&environment.findings, local)),
+        }
+    }
+
+    /// Reports the settings of groups that have no effect.
+    pub fn check_settings(&self, delta: &MetadataDelta, image: &MetadataImage) {
+        lock(&self.unused_topics).apply(delta, image);
     }
 }

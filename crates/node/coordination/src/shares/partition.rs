@@ -25,8 +25,10 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
 
 use super::dead_letters::DeadLetterTopics;
+use super::dropped::UnloggedDrops;
 use super::gauges::{FetchLockCounters, ShareCounters};
 use super::loading::Predecessor;
+use super::rereading::StoredMark;
 use super::state_client::StateClient;
 use context::environment::Environment;
 use context::findings::RaisedFinding;
@@ -63,7 +65,10 @@ pub(super) struct State {
     /// As of the latest request.
     pub(super) settings: ShareSettings,
     pub(super) has_task: bool,
+    /// Whether the task has to read the stored state again before its next write.
+    pub(super) is_reread_due: bool,
     pub(super) is_writing_dead_letters: bool,
+    pub(super) unlogged_drops: UnloggedDrops,
     pub(super) blocker: Option<(Blocker, RaisedFinding)>,
     /// Acknowledgements and deliveries that wait for a write, in the order of the writes.
     pub(super) unstored: VecDeque<(WriteId, oneshot::Sender<Result<(), ErrorCode>>)>,
@@ -86,7 +91,7 @@ pub(super) enum Life {
     Loading,
     Active {
         core: SharePartition,
-        state_epoch: i32,
+        stored: StoredMark,
     },
     /// With the error for fetches; none if they can continue with a new share partition.
     Ended(Option<ErrorCode>),
@@ -132,8 +137,8 @@ impl SharePartitions {
 
     /// Returns the share partition, and begins to load it if necessary.
     ///
-    /// An idle one is loaded again for a session that `is_joining`: its group may have been reset
-    /// or deleted while the session of a former member kept it in memory.
+    /// For a session that `is_joining`, the stored state is read again: the group may have been
+    /// reset or deleted while a former member's session or a backoff kept the partition in memory.
     pub(super) fn open(
         self: &Arc<Self>,
         key: SharePartitionKey,
@@ -149,7 +154,10 @@ impl SharePartitions {
         let present = table.get(&key).and_then(Weak::upgrade);
         let predecessor =
             present.as_ref().and_then(|it| it.as_predecessor(leader_epoch)).unwrap_or_default();
-        if let Some(present) = present.as_ref().filter(|it| it.keep_or_end(partition, is_joining)) {
+        if let Some(present) = present.as_ref().filter(|it| it.keep_or_end(partition)) {
+            if is_joining {
+                present.reread_soon();
+            }
             return Ok(Arc::clone(present));
         }
         let share = Arc::new(LedShare {
@@ -165,7 +173,9 @@ impl SharePartitions {
                 life: Life::Loading,
                 settings: core_settings(settings),
                 has_task: false,
+                is_reread_due: false,
                 is_writing_dead_letters: false,
+                unlogged_drops: UnloggedDrops::default(),
                 blocker: None,
                 unstored: VecDeque::new(),
                 watchers: Vec::new(),
@@ -216,7 +226,7 @@ impl LedShare {
         let result = change(core, &state.settings);
         if state.has_task {
             self.changed.notify_one();
-        } else if !core.is_idle() {
+        } else if !core.is_idle() || state.is_reread_due {
             state.has_task = true;
             self.owner.runtime.spawn_boxed(Arc::clone(self).store_changes());
         }
@@ -248,12 +258,11 @@ impl LedShare {
     }
 
     /// Returns whether it can be used; otherwise it has ended.
-    fn keep_or_end(&self, partition: &LocalPartition, ends_if_idle: bool) -> bool {
+    fn keep_or_end(&self, partition: &LocalPartition) -> bool {
         let is_led = self.is_led_in(partition);
         let mut state = self.lock();
         let is_kept = match &state.life {
-            Life::Loading => is_led,
-            Life::Active { core, .. } => is_led && !(ends_if_idle && core.is_idle()),
+            Life::Loading | Life::Active { .. } => is_led,
             Life::Ended(_) => return false,
         };
         if !is_kept {

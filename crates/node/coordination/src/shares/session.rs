@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
+use std::time::Duration;
 
 use config::ShareGroupSettings;
 use coordinator::GroupId;
@@ -25,7 +26,8 @@ pub const INITIAL_EPOCH: i32 = 0;
 /// The epoch of the request that closes it.
 pub const FINAL_EPOCH: i32 = -1;
 
-/// A session that has not fetched for this time may have left its group and rejoined.
+/// A session that has not fetched for this time may have left its group and rejoined, so its
+/// share partitions read their stored state again.
 const ABSENCE_MS: u64 = 5_000;
 
 pub struct Sessions {
@@ -52,6 +54,8 @@ struct State {
     fetch_count: usize,
     /// The end of the last fetch, on the monotonic clock.
     fetched_ms: Option<u64>,
+    /// The time until which the client's quota lets it acquire nothing, on the same clock.
+    throttled_until_ms: u64,
     fetched: BTreeSet<TopicIdPartition>,
     /// Counts the changes of `fetched`.
     revision: u64,
@@ -65,8 +69,6 @@ struct State {
 pub struct SessionGuard {
     sessions: Arc<Sessions>,
     pub session: Arc<Session>,
-    /// Whether the group had no session on this broker before.
-    pub is_first_of_group: bool,
 }
 
 impl Sessions {
@@ -100,7 +102,6 @@ impl Sessions {
         };
         let first = table.range((key.0.clone(), Arc::from(""))..).next();
         let sibling = first.map(|(_, session)| session).filter(|it| it.group == key.0);
-        let is_first_of_group = sibling.is_none();
         let session = Arc::new(Session {
             counters: sibling.map_or_else(Arc::default, |it| Arc::clone(&it.counters)),
             group: key.0.clone(),
@@ -109,7 +110,7 @@ impl Sessions {
             state: Mutex::new(State { next_epoch: Some(1), held, ..State::default() }),
         });
         table.insert(key, Arc::clone(&session));
-        Ok(SessionGuard { sessions: Arc::clone(self), session, is_first_of_group })
+        Ok(SessionGuard { sessions: Arc::clone(self), session })
     }
 
     /// Returns the session of a request with this epoch, and expects the next epoch from then on.
@@ -208,6 +209,15 @@ impl Session {
         let held = lock(&self.state).held.get(&partition.id()).cloned()?;
         let is_outdated = !held.serves(partition);
         is_outdated.then(|| self.partitions.get(&held.key)).flatten().or(Some(held))
+    }
+
+    /// The rest of the time that was last passed to [`Self::set_quota_wait`].
+    pub fn quota_wait(&self) -> Duration {
+        Duration::from_millis(lock(&self.state).throttled_until_ms.saturating_sub(self.now_ms()))
+    }
+
+    pub fn set_quota_wait(&self, wait: Duration) {
+        lock(&self.state).throttled_until_ms = self.now_ms() + wait.as_millis() as u64;
     }
 
     pub fn is_open(&self) -> bool {

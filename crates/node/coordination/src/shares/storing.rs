@@ -12,14 +12,15 @@ use replica::share::ShareWrite;
 use tracing::warn;
 
 use super::partition::{LedShare, Life, State};
+use super::rereading::StoredMark;
 
 /// The backoff after an error that the state client does not retry itself.
 const BACKOFF: Duration = Duration::from_secs(5);
 
 /// The next step of the task that stores changes.
 enum Step {
-    /// With the state epoch.
-    Store(ShareWrite, i32),
+    Reread(StoredMark),
+    Store(ShareWrite, StoredMark),
     WaitUntil(u64),
     End,
 }
@@ -30,7 +31,8 @@ impl LedShare {
         let environment = &self.owner.environment;
         loop {
             match self.next_step() {
-                Step::Store(write, state_epoch) => Box::pin(self.store(write, state_epoch)).await,
+                Step::Reread(stored) => Box::pin(self.reread(stored)).await,
+                Step::Store(write, stored) => Box::pin(self.store(write, stored)).await,
                 Step::WaitUntil(deadline_ms) => {
                     let left_ms = deadline_ms.saturating_sub(environment.clock.monotonic_ms());
                     tokio::select! {
@@ -47,15 +49,21 @@ impl LedShare {
     fn next_step(self: &Arc<Self>) -> Step {
         let now_ms = self.owner.environment.clock.monotonic_ms();
         let state = &mut *self.lock();
-        let Life::Active { core, state_epoch } = &mut state.life else {
+        let Life::Active { core, stored } = &mut state.life else {
+            state.unlogged_drops.log(self, now_ms);
             state.has_task = false;
             return Step::End;
         };
+        if std::mem::take(&mut state.is_reread_due) {
+            return Step::Reread(*stored);
+        }
         let has_backoff_ended = core.expire(&state.settings, now_ms);
+        let log_ms = state.unlogged_drops.report(self, core.take_dropped(), now_ms);
         let step = match core.next_write(now_ms) {
-            Some(write) => Step::Store(write, *state_epoch),
+            Some(write) => Step::Store(write, *stored),
             None => {
-                core.next_deadline_ms(&state.settings, now_ms).map_or(Step::End, Step::WaitUntil)
+                let deadlines = core.next_deadline_ms(&state.settings, now_ms).into_iter();
+                deadlines.chain(log_ms).min().map_or(Step::End, Step::WaitUntil)
             }
         };
         if !state.is_writing_dead_letters && core.dead_letters(&state.settings).next().is_some() {
@@ -71,10 +79,11 @@ impl LedShare {
         step
     }
 
-    async fn store(&self, write: ShareWrite, state_epoch: i32) {
-        let Ok(update) = self.update_of(&write, state_epoch) else {
+    async fn store(&self, write: ShareWrite, before: StoredMark) {
+        let Ok(update) = self.update_of(&write, before.state_epoch) else {
             return self.end_once(None);
         };
+        let after = before.after(&update);
         let request = StateRequest::Write(update);
         while self.check_leadership() {
             if let Err(error) = self.send(&request).await {
@@ -82,7 +91,8 @@ impl LedShare {
                 continue;
             }
             let mut state = self.lock();
-            if let Life::Active { core, .. } = &mut state.life {
+            if let Life::Active { core, stored } = &mut state.life {
+                *stored = after;
                 core.on_stored(self.owner.environment.clock.monotonic_ms(), write.id);
             }
             while let Some((_, sender)) = state.unstored.pop_front_if(|(id, _)| *id <= write.id) {

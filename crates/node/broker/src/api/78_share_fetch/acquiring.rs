@@ -21,6 +21,8 @@ pub(super) struct ShareFetch {
     pub(super) broker: Arc<Broker>,
     pub(super) context: RequestContext,
     pub(super) throttle: Duration,
+    /// The time for which the client was still over its quota when the request arrived.
+    pub(super) quota_wait: Duration,
     pub(super) session: Arc<Session>,
     pub(super) limits: Limits,
     pub(super) watchlist: Watchlist,

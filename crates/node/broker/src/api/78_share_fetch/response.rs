@@ -16,7 +16,7 @@ use crate::api::Unanswerable;
 use crate::api::leader_hints::LeaderHints;
 use crate::api::share_groups::message_of;
 use crate::api::share_sessions::leader_hint;
-use context::quotas::{Usage, throttle_time_ms};
+use context::quotas::throttle_time_ms;
 use coordination::shares::{AcknowledgeFailure, Acquired};
 
 impl ShareFetch {
@@ -27,6 +27,9 @@ impl ShareFetch {
         let acquisition_lock_timeout_ms = self.watchlist.settings.lock_duration_ms;
         let blocked_count = self.targets.values().filter(|it| it.is_blocked()).count();
         self.session.counters.count_fetch(self.watchlist.ids.len(), blocked_count);
+        let sent = self.targets.values().filter(|target| target.partition.is_ok());
+        let throttle =
+            self.charge(sent.filter_map(|it| Some(it.records.as_ref()?.slice.size)).sum());
         self.session.end_fetch(self.watchlist);
         let mut entries: BTreeMap<TopicIdPartition, PartitionData<'_>> = BTreeMap::new();
         for (id, failure) in acknowledged {
@@ -69,8 +72,6 @@ impl ShareFetch {
                     LeaderIdAndEpoch { leader_id: it.id, leader_epoch: it.epoch };
             }
         }
-        let bytes = Usage::FetchedBytes(slices.iter().map(|slice| slice.size).sum());
-        let throttle = self.broker.quotas.throttle(&self.context, bytes).max(self.throttle);
         let topics = by_topic(entries.into_iter().map(|(id, entry)| (id.topic_id, entry)))
             .into_iter()
             .map(|(topic_id, partitions)| ShareFetchableTopicResponse { topic_id, partitions });

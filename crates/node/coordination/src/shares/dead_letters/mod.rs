@@ -6,6 +6,7 @@
 
 mod batch;
 mod isolation;
+mod support;
 mod topics;
 
 use std::ops::Range;
@@ -23,6 +24,8 @@ use super::partition::{LedShare, Life};
 use batch::LetterBatch;
 use isolation::Isolation;
 use partitions::{Found, ReadLimits};
+pub(super) use support::UnusedTopics;
+pub use support::supports_dead_letters;
 pub(super) use topics::DeadLetterTopics;
 use topics::{Destination, Failure};
 
