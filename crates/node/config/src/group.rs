@@ -82,6 +82,7 @@ const BOUNDS: &[(&str, Option<&str>, &str)] = &[
 
 /// The end of the keys of intervals between assignments.
 const ASSIGNMENT_INTERVAL: &str = "assignment.interval.ms";
+const TASK_OFFSET_INTERVAL: &str = "streams.task.offset.interval.ms";
 
 /// The only assignor of streams groups.
 const ASSIGNOR: &str = "sticky";
@@ -166,6 +167,12 @@ pub(super) fn check_group(
             };
             return Err(ConfigError::Conflict(text));
         }
+    }
+    let key = broker_key("group.streams.min.task.offset.interval.ms").expect("the table has it");
+    let min = Value::of(key, settings.given(key.name)).map_or(0, |min| integer(&min));
+    if own.contains_key(TASK_OFFSET_INTERVAL) && integer(&values[TASK_OFFSET_INTERVAL]) < min {
+        let text = format!("{TASK_OFFSET_INTERVAL} must be greater than or equal to {min}");
+        return Err(ConfigError::Conflict(text));
     }
     if own.get(DEAD_LETTER_TOPIC).is_some_and(|name| name.trim().starts_with("__")) {
         let text = format!("{DEAD_LETTER_TOPIC}: DLQ topic name must not start with '__'");

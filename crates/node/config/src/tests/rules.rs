@@ -123,6 +123,11 @@ fn groups_are_held_within_the_nodes_bounds() {
             "consumer.session.timeout.ms must be in the range 45000 to 60000 inclusive.",
         ),
         (
+            "streams.task.offset.interval.ms",
+            "1000",
+            "streams.task.offset.interval.ms must be greater than or equal to 15000",
+        ),
+        (
             "streams.num.standby.replicas",
             "3",
             "streams.num.standby.replicas must be less than or equal to 2",

@@ -6,6 +6,8 @@
 //! Invariants:
 //! - The numbers of active tasks of two members differ by at most one.
 //! - A process gets a task at most once, since its members share their state directory.
+//! - The standbys of one process's tasks are spread evenly over the other processes. When that
+//!   process fails, each task can therefore continue at its standby without an imbalance.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -19,6 +21,8 @@ pub(super) const NAME: &str = "sticky";
 pub(super) struct Candidate<'a> {
     pub(super) process: &'a str,
     pub(super) previous: &'a Tasks,
+    /// The tasks that it still has, although the previous target may have given them away.
+    pub(super) assigned: &'a Tasks,
     /// The state that its process has on disk.
     pub(super) offsets: Option<&'a TaskOffsets>,
 }
@@ -44,6 +48,12 @@ struct Assignment<'a> {
     quota: usize,
     /// The number of members that may still get one more.
     extra_count: usize,
+    /// The number of members of each process.
+    sizes: BTreeMap<&'a str, usize>,
+    /// The number of standbys that the active tasks of each process need.
+    needed_standbys: BTreeMap<&'a str, usize>,
+    /// The number of those standbys that each other process has got.
+    placed_standbys: BTreeMap<(&'a str, &'a str), usize>,
 }
 
 /// Returns the tasks of each member. `tasks` says for each whether it has state.
@@ -75,6 +85,9 @@ pub(super) fn assign(
     let standby_count = standby_count.min(process_count - 1);
     placements.retain(|placement| placement.is_stateful);
     assignment.set_quota(tasks.len() + placements.len() * standby_count);
+    for placement in &placements {
+        *assignment.needed_standbys.entry(placement.processes[0]).or_default() += standby_count;
+    }
     for placement in &mut placements {
         for _ in 0..standby_count {
             let preferred =
@@ -102,6 +115,9 @@ fn placements<'a>(
                 _ => with_state.entry(task).or_default().push((Reverse(i64::MAX), index)),
             }
         }
+        for (_, task) in member.assigned {
+            with_state.entry(task).or_default().push((Reverse(i64::MAX), index));
+        }
         for (task, offset) in member.offsets.into_iter().flatten() {
             with_state.entry(task).or_default().push((Reverse(*offset), index));
         }
@@ -125,11 +141,21 @@ impl<'a> Assignment<'a> {
         let mut sizes = BTreeMap::<&str, usize>::new();
         let ranks = members
             .iter()
-            .map(|it| *sizes.entry(it.process).and_modify(|it| *it += 1).or_default());
+            .map(|it| *sizes.entry(it.process).and_modify(|it| *it += 1).or_insert(1));
         let ranks = Vec::from_iter(ranks);
         let by_load = ranks.iter().enumerate().map(|(index, rank)| (0, *rank, index)).collect_set();
         let tasks = vec![Tasks::new(); members.len()];
-        Self { members, tasks, by_load, ranks, quota: 0, extra_count: 0 }
+        Self {
+            members,
+            tasks,
+            by_load,
+            ranks,
+            quota: 0,
+            extra_count: 0,
+            sizes,
+            needed_standbys: BTreeMap::new(),
+            placed_standbys: BTreeMap::new(),
+        }
     }
 
     fn set_quota(&mut self, task_count: usize) {
@@ -147,7 +173,7 @@ impl<'a> Assignment<'a> {
     ) {
         let limit = self.quota + usize::from(self.extra_count > 0);
         let has_room =
-            |index: &usize| self.tasks[*index].len() < limit && self.is_free(placement, *index);
+            |index: &usize| self.tasks[*index].len() < limit && self.is_spread(placement, *index);
         if let Some(index) = preferred.into_iter().find(has_room) {
             self.place(placement, role, index);
         }
@@ -155,7 +181,10 @@ impl<'a> Assignment<'a> {
 
     fn place_anywhere(&mut self, placement: &mut Placement<'a>, role: Role) {
         let mut by_load = self.by_load.iter().map(|(_, _, index)| *index);
-        if let Some(index) = by_load.find(|index| self.is_free(placement, *index)) {
+        let spread = by_load.clone().find(|index| self.is_spread(placement, *index));
+        if let Some(index) =
+            spread.or_else(|| by_load.find(|index| self.is_free(placement, *index)))
+        {
             self.place(placement, role, index);
         }
     }
@@ -164,12 +193,29 @@ impl<'a> Assignment<'a> {
         !placement.processes.contains(&self.members[index].process)
     }
 
+    /// Whether the member is free, and for a standby, whether its process has less than its part of
+    /// the standbys of the task's process.
+    fn is_spread(&self, placement: &Placement<'a>, index: usize) -> bool {
+        let process = self.members[index].process;
+        self.is_free(placement, index)
+            && placement.processes.first().is_none_or(|&owner| {
+                let other_count = self.members.len() - self.sizes[owner];
+                let part =
+                    (self.needed_standbys[owner] * self.sizes[process]).div_ceil(other_count);
+                self.placed_standbys.get(&(owner, process)).is_none_or(|placed| *placed < part)
+            })
+    }
+
     fn place(&mut self, placement: &mut Placement<'a>, role: Role, index: usize) {
         let (count, rank) = (self.tasks[index].len(), self.ranks[index]);
         self.by_load.remove(&(count, rank, index));
         self.by_load.insert((count + 1, rank, index));
         self.extra_count = self.extra_count.saturating_sub(usize::from(count == self.quota));
         self.tasks[index].insert((role, placement.task.clone()));
-        placement.processes.push(self.members[index].process);
+        let process = self.members[index].process;
+        if let Some(&owner) = placement.processes.first() {
+            *self.placed_standbys.entry((owner, process)).or_default() += 1;
+        }
+        placement.processes.push(process);
     }
 }

@@ -175,6 +175,7 @@ impl StreamsDraft {
         let members = group.members.iter().map(|(id, member)| Candidate {
             process: &member.details.process_id,
             previous: group.target_of(id),
+            assigned: &member.current.assigned,
             offsets: soft.offsets.get(id).map(|[offsets, _]| offsets),
         });
         let standby_count = heartbeat.settings.standby_count;

@@ -410,3 +410,34 @@ proptest! {
         assert_eq!(total(|it| it.standby.len()), task_count as usize * group.standby_count);
     }
 }
+
+#[test]
+fn the_tasks_of_a_failed_instance_continue_at_their_standbys() {
+    let ids = ["a", "b", "c", "d"];
+    for failed in ids {
+        let mut group = Group::new(12, 1);
+        group.settle(&ids);
+        let before = group.members.clone();
+        group.leave(failed);
+        group.settle(&Vec::from_iter(ids.into_iter().filter(|id| *id != failed)));
+        for (id, member) in &group.members {
+            let has_state =
+                |task| before[id].active.contains(task) || before[id].standby.contains(task);
+            assert!(member.active.iter().all(has_state), "{failed}: {before:?}");
+        }
+    }
+}
+
+#[test]
+fn a_member_that_leaves_before_it_gets_tasks_moves_none() {
+    for (task_count, ids) in (4..10).flat_map(|count| [(count, ["a", "b"]), (count, ["b", "a"])]) {
+        let mut group = Group::new(task_count, 0);
+        group.settle(&ids[..1]);
+        group.settle(&ids);
+        let before = ids.map(|id| group.members[id].active.clone());
+        group.heartbeat("c");
+        group.leave("c");
+        group.settle(&ids);
+        assert_eq!(ids.map(|id| group.members[id].active.clone()), before);
+    }
+}
