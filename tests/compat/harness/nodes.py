@@ -61,8 +61,8 @@ class Nodes(Launcher):
 
         return until(what, attempt)
 
-    def wait_until_healthy(self, client, ignored=()):
-        """Waits until `klamm cluster health` allows the next restart. `ignored` names checks."""
+    def wait_until_healthy(self, client):
+        """Waits until `klamm cluster health` allows the next restart."""
 
         def is_healthy():
             done = self.run("cluster", "health", *client, "--output", "json")
@@ -73,7 +73,7 @@ class Nodes(Launcher):
             problems = [
                 finding["message"]
                 for finding in report["findings"]
-                if finding["check"] not in ("leader-imbalance", "log-dir-nearly-full", *ignored)
+                if finding["check"] not in ("leader-imbalance", "log-dir-nearly-full")
             ]
             if problems:
                 raise NotYet(" ".join(problems))

@@ -3,7 +3,6 @@
 README.md describes the checks.
 """
 
-import shutil
 import subprocess
 import sys
 from pathlib import Path
@@ -143,17 +142,6 @@ class Takeover:
         check = [self.nodes.klamm, "takeover", "check", self.nodes.config_file(node)]
         subprocess.run(check, check=True)
         self.replace(node, "klamm")
-        self.discard_truncated_tail(node)
-
-    def discard_truncated_tail(self, node):
-        """Kafka may stop with an unreplicated tail, and take a snapshot after the election. The
-        snapshot hides that the election was clean, so Klamm reports the tail as possibly committed.
-        The traffic verifies that no acknowledged record is lost.
-        """
-        self.nodes.wait_until_healthy(self.admin, ignored=("truncated-records",))
-        for saved in list(self.nodes.folders[node].glob("data/*/truncated-committed.*")):
-            print(f"discarding {saved}")
-            shutil.rmtree(saved)
 
     def hand_back(self, node):
         self.replace(node, "kafka")

@@ -281,6 +281,7 @@ const LAYERS: &[Layer] = &[
             "quorum",
             "config",
             "container",
+            "coordinator",
             "context",
             "broker",
             "objects",

@@ -12,6 +12,7 @@ mod directories;
 mod principals;
 mod report;
 mod stores;
+mod transactions;
 
 use std::fs;
 use std::process::ExitCode;
@@ -77,6 +78,7 @@ async fn check(sources: &Sources<'_>) -> Report {
     let disk = system::disk();
     directories::check(disk.as_ref(), &config, &mut report).await;
     let image = cluster_metadata::check(&config, &mut report);
+    image.iter().for_each(|image| transactions::check(&config, image, &mut report));
     let effective = image.as_ref().map(|it| configuration::with_dynamic(&config, it, &mut report));
     let subjects = stores::check(&disk, &config, effective.as_ref(), &mut report).await;
     if is_complete {

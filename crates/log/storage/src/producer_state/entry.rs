@@ -172,6 +172,11 @@ impl ProducerEntry {
         self.transaction_first_offset
     }
 
+    /// The epoch of its open transaction, if it has one.
+    pub fn open_epoch(&self) -> Option<ProducerEpoch> {
+        self.transaction_first_offset.map(|_| self.producer_epoch)
+    }
+
     /// The last batches of the current epoch, the newest at the end.
     pub fn batches(&self) -> &[WrittenBatch] {
         &self.batches

@@ -128,6 +128,11 @@ impl ProducerSnapshot {
         Self::encode(&self.producers)
     }
 
+    /// The state of one producer.
+    pub fn producer(&self, id: ProducerId) -> Option<&ProducerEntry> {
+        self.producers.get(&id)
+    }
+
     /// The first offset of the earliest open transaction.
     pub fn first_open_offset(&self) -> Option<Offset> {
         self.producers.values().filter_map(ProducerEntry::transaction_first_offset).min()

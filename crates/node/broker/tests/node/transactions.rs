@@ -2,13 +2,19 @@
 
 mod late_requests;
 
+use super::replicated::append_to;
 use super::*;
 use context::testing::requests::{offset_fetch_group, produce_request};
 use controller::testing::pass;
+use metadata::topic_names::TRANSACTION_STATE;
 use net::request_connection::{RequestError, ResponseBytes};
 use partitions::LocalPartition;
 use protocol::api_key::Request;
 use protocol::generated::add_partitions_to_txn_request::AddPartitionsToTxnTopic;
+use protocol::generated::transaction::transaction_log_value::PartitionsSchema;
+use protocol::generated::transaction::{
+    TransactionKey, TransactionLogKey, TransactionLogValue, TransactionValue,
+};
 use protocol::generated::txn_offset_commit_request::{
     TxnOffsetCommitRequestPartition, TxnOffsetCommitRequestTopic,
 };
@@ -18,6 +24,8 @@ use protocol::generated::{
 };
 use protocol::ids::Offset;
 use protocol::records::ProducerFields;
+use protocol::wire::Writer;
+use replica::Acks;
 use tokio::sync::Mutex;
 
 const ID: &str = "payments";
@@ -284,4 +292,70 @@ async fn a_transaction_shows_its_records_and_offsets_together_or_never() {
     }
     assert_eq!(partition.log().log_end_offset(), Offset(written));
     node.stop().await;
+}
+
+/// Records the ongoing transaction as decided and complete behind the coordinator's back, as Kafka
+/// does when it skips the markers.
+async fn complete_without_markers(node: &Node, producer: &Producer<'_>, is_commit: bool) {
+    let mut key = Writer::new();
+    let id = TransactionLogKey { transactional_id: ID.to_owned() };
+    TransactionKey::TransactionLog(id).encode(&mut key).unwrap();
+    let key = key.into_parts().0;
+    let states = broker(node).partitions.all();
+    let states = states.iter().find(|it| it.topic_partition().topic.as_str() == TRANSACTION_STATE);
+    let (prepare, complete) = if is_commit { (2, 4) } else { (3, 5) };
+    for (transaction_status, partition_ids) in [(prepare, vec![0]), (complete, vec![])] {
+        let topic = PartitionsSchema { topic: "t".to_owned(), partition_ids };
+        let state = TransactionLogValue {
+            producer_id: producer.id,
+            producer_epoch: producer.epoch + i16::from(producer.is_new),
+            transaction_timeout_ms: 60_000,
+            transaction_status,
+            transaction_partitions: Some(vec![topic]),
+            transaction_last_update_timestamp_ms: NOON_MS,
+            client_transaction_version: 2 * i16::from(producer.is_new),
+            ..TransactionLogValue::default()
+        };
+        let mut value = Writer::new();
+        TransactionValue::TransactionLog(state).encode(&mut value, 1).unwrap();
+        let value = value.into_parts().0;
+        let mut batch = records::keyed_batch(BatchTemplate::new(0), &key, Some(&value), NOON_MS);
+        append_to(states.unwrap(), &mut batch, Acks::All).await.unwrap();
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_marker_that_kafka_has_skipped_is_written_before_the_next_transaction() {
+    for (is_new, is_commit) in [(false, true), (false, false), (true, true), (true, false)] {
+        let disk = formatted_disk_with(&["/data"]).await;
+        let keys = ["offsets.topic.num.partitions=1", "transaction.state.log.num.partitions=1"];
+        let node = start(&disk, &keys).await.unwrap();
+        assert_eq!(create_topic(&node, "t", 1).await, ErrorCode::NONE);
+        let client = Client::new(&node, node.listeners()[0].address.into());
+        let mut producer = Producer::start(client, is_new).await;
+        if !is_new {
+            producer.add().await;
+        }
+        producer.produce().await;
+        complete_without_markers(&node, &producer, is_commit).await;
+        drop(producer);
+        node.stop().await;
+
+        // The second start finds nothing to repair.
+        for _ in 0..2 {
+            let node = start(&disk, &keys).await.unwrap();
+            pass(Duration::from_secs(1)).await;
+            let partitions = broker(&node).partitions.all();
+            let partition = partitions.iter().find(|it| it.topic_partition().topic.as_str() == "t");
+            let log = partition.unwrap().log();
+            assert_eq!(
+                (stable_end(partition.unwrap()), log.log_end_offset()),
+                (Offset(2), Offset(2))
+            );
+            let aborted = log.aborted_transactions(Offset(0), Offset(2));
+            assert_eq!(aborted.is_empty(), is_commit);
+            drop(partitions);
+            node.stop().await;
+        }
+    }
 }

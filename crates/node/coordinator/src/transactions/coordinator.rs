@@ -17,6 +17,7 @@ use super::answers::{
 };
 use super::config::TransactionConfig;
 use super::decisions::{Decision, TransactionRequest};
+use super::lost_markers::{LastDecisions, OpenEpoch};
 use super::record::{self, TransactionReplayError};
 use super::transaction::{Transaction, TransactionPartition, TransactionState};
 use crate::append::Producer;
@@ -38,6 +39,8 @@ pub struct TransactionCoordinator {
     /// The level of the feature `transaction.version`.
     version: i16,
     pub(super) ids: BTreeMap<TransactionalId, Entry>,
+    /// Empty once the coordinator is loaded.
+    last_decisions: LastDecisions,
     pub(super) timers: Timers<Timer>,
     /// The id at which the search for expired ids continues; none between two searches.
     pub(super) expiry_cursor: Option<TransactionalId>,
@@ -113,6 +116,7 @@ impl TransactionCoordinator {
             life: Life::Loading,
             version,
             ids: BTreeMap::new(),
+            last_decisions: LastDecisions::default(),
             timers: Timers::default(),
             expiry_cursor: None,
             pending: BTreeMap::new(),
@@ -131,17 +135,27 @@ impl TransactionCoordinator {
     /// When loading is over.
     pub fn replay(&mut self, record: &Record) -> Result<(), TransactionReplayError> {
         assert_eq!(self.life, Life::Loading, "records are replayed while loading");
-        match record::decode(record)? {
-            Some((id, Some(transaction))) => {
-                let entry = Entry { committed: Some(transaction), ..Entry::default() };
-                self.ids.insert(id, entry);
-            }
-            Some((id, None)) => {
-                self.ids.remove(&id);
-            }
-            None => {}
-        }
+        let Some((id, committed)) = record::decode(record)? else { return Ok(()) };
+        self.last_decisions.note(&id, committed.as_ref());
+        match committed {
+            Some(_) => self.ids.insert(id, Entry { committed, ..Entry::default() }),
+            None => self.ids.remove(&id),
+        };
         Ok(())
+    }
+
+    /// Takes back the completion of each replayed transaction that is still open in a partition, so
+    /// that [`Self::on_loaded`] writes its markers again. Returns those transactions.
+    pub fn reopen_unmarked(
+        &mut self,
+        open_epoch: OpenEpoch<'_>,
+    ) -> Vec<(TransactionalId, Transaction)> {
+        let unmarked = std::mem::take(&mut self.last_decisions).unmarked(open_epoch);
+        for (id, decided) in &unmarked {
+            let entry = Entry { committed: Some(decided.clone()), ..Entry::default() };
+            self.ids.insert(id.clone(), entry);
+        }
+        unmarked
     }
 
     /// Opens the coordinator: all of the log was replayed and is committed, and this node leads in
@@ -152,6 +166,7 @@ impl TransactionCoordinator {
     pub fn on_loaded(&mut self, now: Now, leader_epoch: LeaderEpoch) -> TransactionEffects {
         assert_eq!(self.life, Life::Loading, "a coordinator is loaded once");
         self.life = Life::Active(leader_epoch);
+        self.last_decisions = LastDecisions::default();
         for id in self.ids.keys().cloned().collect::<Vec<_>>() {
             self.settle(now, &id);
         }

@@ -10,6 +10,7 @@
 mod command;
 mod connections;
 mod gauges;
+mod lost_markers;
 pub mod markers;
 mod settings;
 mod shard;
@@ -49,6 +50,7 @@ pub struct Transactions {
     settings: TransactionsSettings,
     runtime: CoordinatorRuntime<TransactionShard, UnrecordedCount>,
     markers: Arc<MarkerWriter>,
+    metadata: Arc<MetadataCache>,
     /// The level of the feature `transaction.version`. Only `apply` uses it, one call at a time.
     transaction_version: AtomicI16,
 }
@@ -75,6 +77,7 @@ impl Transactions {
             connections: ProducerConnections::default(),
             offset_connections: ProducerConnections::default(),
             marker_connections: ProducerConnections::default(),
+            metadata: Arc::clone(metadata),
             markers: Arc::new(MarkerWriter::new(&settings, environment, connector, metadata)),
             settings,
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
@@ -94,7 +97,7 @@ impl Transactions {
         applied: &AppliedReplicas,
         delta: &MetadataDelta,
         image: &MetadataImage,
-        partitions: &Partitions,
+        partitions: &Arc<Partitions>,
         version: Offset,
     ) {
         let level = image.features().level(TRANSACTION_VERSION);
@@ -104,7 +107,10 @@ impl Transactions {
         self.runtime.apply(applied, delta, image, partitions, |commands| {
             let coordinator = TransactionCoordinator::new(self.settings.coordinator.clone(), level);
             let markers = Arc::clone(&self.markers);
-            TransactionShard::new(coordinator, markers, commands.downgrade(), version)
+            let metadata = Arc::clone(&self.metadata);
+            let led =
+                lost_markers::LedPartitions { partitions: Arc::downgrade(partitions), metadata };
+            TransactionShard::new(coordinator, markers, led, commands.downgrade(), version)
         });
     }
 

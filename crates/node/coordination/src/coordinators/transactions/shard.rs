@@ -16,6 +16,7 @@ use tokio::sync::mpsc::WeakUnboundedSender;
 use tracing::info;
 
 use super::command::Command;
+use super::lost_markers::LedPartitions;
 use super::markers::{MarkerWriter, Unmarked};
 use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, ShardEvent, Waiters};
 use metadata::topic_names::TRANSACTION_STATE;
@@ -24,6 +25,7 @@ pub(super) struct TransactionShard {
     coordinator: TransactionCoordinator,
     waiters: Waiters<Answer>,
     markers: Arc<MarkerWriter>,
+    led: LedPartitions,
     /// Reports written markers to this shard. It does not keep the task alive.
     own_commands: WeakUnboundedSender<Command>,
     /// The end offset of the metadata that made this node the leader.
@@ -34,10 +36,11 @@ impl TransactionShard {
     pub(super) const fn new(
         coordinator: TransactionCoordinator,
         markers: Arc<MarkerWriter>,
+        led: LedPartitions,
         own_commands: WeakUnboundedSender<Command>,
         metadata_end: Offset,
     ) -> Self {
-        Self { coordinator, waiters: Waiters::new(), markers, own_commands, metadata_end }
+        Self { coordinator, waiters: Waiters::new(), markers, led, own_commands, metadata_end }
     }
 
     /// Sends responses and markers, and logs; returns the appends.
@@ -77,7 +80,10 @@ impl CoordinatorShard for TransactionShard {
 
     fn on_event(&mut self, now: Now, event: ShardEvent) -> Vec<ShardAppend> {
         let effects = match event {
-            ShardEvent::Loaded(epoch) => self.coordinator.on_loaded(now, epoch),
+            ShardEvent::Loaded(epoch) => {
+                self.led.repair(&mut self.coordinator);
+                self.coordinator.on_loaded(now, epoch)
+            }
             ShardEvent::Committed(id) => self.coordinator.on_committed(now, id),
             ShardEvent::AppendFailed(id, error) => {
                 self.coordinator.on_append_failed(now, id, error)

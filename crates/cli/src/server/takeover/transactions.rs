@@ -1,0 +1,165 @@
+//! Transactions whose markers Kafka has skipped, or would skip, because a partition has no leader.
+//!
+//! The decisions come from this node's replicas of `__transaction_state`. Open transactions come
+//! from the producer snapshots, which are current only after a clean shutdown.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, Result};
+use config::BrokerConfig;
+use coordinator::Record;
+use coordinator::transactions::{LastDecisions, TransactionPartition, TransactionState};
+use metadata::image::{MetadataImage, PartitionRegistration};
+use metadata::topic_names::TRANSACTION_STATE;
+use protocol::compression::Decompressor;
+use protocol::records::{Batches, INFLATED_BYTES_MAX};
+use storage::checkpoint::CleanShutdown;
+use storage::names::{LogFileKind, LogFileName, LogFileStage};
+use storage::producer_state::{ProducerEntry, ProducerSnapshot};
+use tools::node_files;
+
+use super::report::{Area, Report};
+use crate::failure::message;
+
+/// The most partitions that one finding names.
+const NAMED_MAX: usize = 10;
+
+/// The files of a node, and the metadata that describe them.
+struct Replicas<'a> {
+    node_id: i32,
+    directories: Vec<PathBuf>,
+    image: &'a MetadataImage,
+}
+
+pub(super) fn check(config: &BrokerConfig, image: &MetadataImage, report: &mut Report) {
+    let directories = node_files::directories(config);
+    let replicas = Replicas { node_id: config.node.id.0, directories, image };
+    let area = &mut report.of("transactions");
+    if let Err(error) = replicas.check(area) {
+        area.unchecked(message(&error));
+    }
+}
+
+impl Replicas<'_> {
+    fn check(&self, area: &mut Area<'_>) -> Result<()> {
+        let Some(topic) = self.image.topics().by_name(TRANSACTION_STATE) else { return Ok(()) };
+        let mut decisions = LastDecisions::default();
+        for index in topic.partitions.keys() {
+            if let Some(directory) = self.directory(TRANSACTION_STATE, *index) {
+                replay(&directory, &mut decisions)?;
+            }
+        }
+        let exposed: BTreeSet<_> =
+            decisions.partitions().filter(|it| self.is_only_candidate(it)).cloned().collect();
+        // A single node writes the markers when it starts, before any producer can continue.
+        let is_alone = self.image.cluster().brokers().all(|broker| broker.id == self.node_id);
+        if !is_alone && !exposed.is_empty() {
+            area.warning(format_args!(
+                "transactions write to partitions that no other broker can lead: {}. Kafka loses \
+                 their commit and abort markers while this node is down, so add replicas or stop \
+                 those producers first",
+                names(&exposed)
+            ));
+        }
+        let mut snapshots = BTreeMap::new();
+        for partition in exposed {
+            let directory = self.directory(partition.topic.as_str(), partition.partition);
+            let Some(directory) = directory else { continue };
+            if !directory.with_file_name(CleanShutdown::FILE_NAME).exists() {
+                area.unchecked("lost markers are found after a clean shutdown");
+                continue;
+            }
+            snapshots.insert(partition, last_snapshot(&directory)?);
+        }
+        let open_epoch = |partition: &TransactionPartition, id| {
+            snapshots.get(partition)?.producer(id).and_then(ProducerEntry::open_epoch)
+        };
+        for (id, decided) in decisions.unmarked(&open_epoch) {
+            let is_commit = decided.state == TransactionState::PrepareCommit;
+            let outcome = if is_commit { "committed" } else { "aborted" };
+            let remedy = match is_alone {
+                true => "Klamm writes the missing markers when it starts, and Kafka does not",
+                false => {
+                    "keep its producer stopped, because its next transaction would decide this \
+                     one too; docs/migrate/brokers.md has the repair"
+                }
+            };
+            area.warning(format_args!(
+                "the last transaction of {:?} is {outcome}, but still open in {}; {remedy}",
+                id.as_str(),
+                names(&decided.partitions)
+            ));
+        }
+        Ok(())
+    }
+
+    /// Whether the partition has no leader while this node is down.
+    fn is_only_candidate(&self, name: &TransactionPartition) -> bool {
+        let is_only = |partition: &PartitionRegistration| {
+            let mut candidates = partition.isr.iter().chain(&partition.eligible_leader_replicas);
+            partition.replicas.contains(&self.node_id) && candidates.all(|id| *id == self.node_id)
+        };
+        let topic = self.image.topics().by_name(name.topic.as_str());
+        topic.and_then(|topic| topic.partitions.get(&name.partition)).is_some_and(|it| is_only(it))
+    }
+
+    fn directory(&self, topic: &str, index: i32) -> Option<PathBuf> {
+        let mut paths = self.directories.iter().map(|it| it.join(format!("{topic}-{index}")));
+        paths.find(|path| path.is_dir())
+    }
+}
+
+/// Replays a partition of `__transaction_state`, up to a batch that is being written.
+fn replay(directory: &Path, decisions: &mut LastDecisions) -> Result<()> {
+    let mut decompressor = Decompressor::new();
+    for path in files(directory, LogFileKind::Records)? {
+        let mut replay_segment = || -> Result<()> {
+            let bytes = fs::read(&path)?;
+            for batch in Batches::new(&bytes).map_while(Result::ok) {
+                for record in batch.records(&mut decompressor, INFLATED_BYTES_MAX)? {
+                    let record = record?;
+                    let key = record.key.unwrap_or_default().to_vec();
+                    decisions.replay(&Record { key, value: record.value.map(<[u8]>::to_vec) })?;
+                }
+            }
+            Ok(())
+        };
+        replay_segment().with_context(|| format!("read {}", path.display()))?;
+    }
+    Ok(())
+}
+
+fn last_snapshot(directory: &Path) -> Result<ProducerSnapshot> {
+    let Some(path) = files(directory, LogFileKind::ProducerSnapshot)?.pop() else {
+        return Ok(ProducerSnapshot::default());
+    };
+    let reading = || format!("read {}", path.display());
+    ProducerSnapshot::decode(&fs::read(&path).with_context(reading)?).with_context(reading)
+}
+
+/// The files of one kind in a partition's directory, in the order of their offsets.
+fn files(directory: &Path, kind: LogFileKind) -> Result<Vec<PathBuf>> {
+    let listing = || format!("list {}", directory.display());
+    let mut paths = Vec::new();
+    for entry in fs::read_dir(directory).with_context(listing)? {
+        let entry = entry.with_context(listing)?;
+        let name = entry.file_name().to_str().and_then(LogFileName::parse);
+        if name.is_some_and(|name| (name.kind, name.stage) == (kind, LogFileStage::Live)) {
+            paths.push(entry.path());
+        }
+    }
+    paths.sort_unstable();
+    Ok(paths)
+}
+
+fn names(partitions: &BTreeSet<TransactionPartition>) -> String {
+    let named =
+        partitions.iter().take(NAMED_MAX).map(|it| format!("{}-{}", it.topic, it.partition));
+    let named = named.collect::<Vec<_>>().join(", ");
+    match partitions.len() {
+        ..=NAMED_MAX => named,
+        count => format!("{named}, ... ({count} partitions)"),
+    }
+}
