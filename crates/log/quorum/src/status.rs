@@ -9,6 +9,10 @@ pub struct QuorumStatus {
     pub leader: Option<QuorumLeader>,
     /// The offset below which everything is committed; none as long as it is not known.
     pub high_watermark: Option<Offset>,
+    /// The number of epochs whose leader this node has known since it started.
+    pub leader_count: u64,
+    /// The latest of those epochs.
+    pub(crate) last_leader_epoch: Option<LeaderEpoch>,
     /// False before the start, and while this node abstains because it has lost its log.
     pub(crate) may_vote: bool,
     /// The last epoch that this node has led, and the offset below which it has committed

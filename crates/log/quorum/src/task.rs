@@ -380,7 +380,16 @@ impl QuorumTask {
             let last_led = led.zip(high_watermark).or(before.last_led);
             // The end of a recovery is published once it is persisted.
             let may_vote = !raft.abstains() && (before.may_vote || effects.is_empty());
-            (answer, role, QuorumStatus { leader, high_watermark, may_vote, last_led })
+            let is_new_leader = leader.is_some_and(|it| Some(it.epoch) > before.last_leader_epoch);
+            let status = QuorumStatus {
+                leader,
+                high_watermark,
+                leader_count: before.leader_count + u64::from(is_new_leader),
+                last_leader_epoch: leader.map(|it| it.epoch).or(before.last_leader_epoch),
+                may_vote,
+                last_led,
+            };
+            (answer, role, status)
         });
         if before.leader != status.leader {
             self.turn_to_leader(role);

@@ -41,9 +41,16 @@ pub struct Published {
     /// The version of the quorum's own records, which stands in a control record of the log and so
     /// in no image.
     pub kraft_version: i16,
+    /// The time at which the last record was appended, in milliseconds since 1970.
+    pub appended_ms: Option<i64>,
 }
 
 impl Published {
+    /// The age of the last record; 0 before the first.
+    pub fn lag_ms(&self, now_ms: i64) -> i64 {
+        self.appended_ms.map_or(0, |appended_ms| now_ms.saturating_sub(appended_ms).max(0))
+    }
+
     /// Looks up the values that a group has of its own.
     pub fn group_values<'a>(&'a self, group: &str) -> impl Fn(&str) -> Option<&'a str> + use<'a> {
         let resource = ConfigResource { kind: ResourceKind::GROUP, name: group.to_owned() };
@@ -67,7 +74,12 @@ impl Published {
 
 impl Default for Published {
     fn default() -> Self {
-        Self { image: MetadataImage::default(), end_offset: Offset::ZERO, kraft_version: 0 }
+        Self {
+            image: MetadataImage::default(),
+            end_offset: Offset::ZERO,
+            kraft_version: 0,
+            appended_ms: None,
+        }
     }
 }
 

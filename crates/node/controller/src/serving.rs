@@ -271,6 +271,7 @@ impl Serving {
                 return Ok(());
             }
             self.active.liveness.forget(session);
+            self.active.parts.metrics.count_expired_session();
             broker_changes::log(&fencing.records, FencingReason::SessionOver);
         }
         let due = |(due_ms, _): &(u64, ElectionKind)| *due_ms <= now.monotonic_ms;

@@ -27,6 +27,11 @@ impl GaugeSource for BrokerGauges {
             exposition.sample(&families::LOG_DIRECTORY_FULL, &labels, is_full);
         }
         exposition.sample(&families::OFFLINE_LOG_DIRECTORY_COUNT, &[], offline_count);
+        let metadata = self.0.metadata.current();
+        let registration = metadata.image.cluster().broker(self.0.identity.node_id);
+        let cordoned = registration.and_then(|broker| broker.cordoned_directories.as_ref());
+        let cordoned_count = cordoned.map_or(0, Vec::len) as u64;
+        exposition.sample(&families::CORDONED_LOG_DIRECTORY_COUNT, &[], cordoned_count);
         let finding_count = self.0.environment.findings.count() as u64;
         exposition.sample(&families::STORAGE_FINDINGS, &[], finding_count);
         let counts = self.0.fetch_sessions.counts();

@@ -586,7 +586,8 @@ impl Starting {
         )));
         telemetry.add_source(Arc::new(WorkerGauges::new(clock.clone())));
         telemetry.add_source(Arc::new(ProcessGauges));
-        telemetry.add_source(Arc::new(MetadataGauges::new(Arc::clone(&self.metadata))));
+        let metadata_gauges = MetadataGauges::new(Arc::clone(&self.metadata), clock.clone());
+        telemetry.add_source(Arc::new(metadata_gauges));
         if let Some(controller) = controller {
             let activity = controller.activity();
             telemetry.add_source(Arc::new(ControllerGauges {

@@ -148,7 +148,9 @@ impl FollowerParts {
                 () = applying => {}
             }
         }
+        let provenance = committed.state.reader().provenance();
         self.cache.publish(Published {
+            appended_ms: provenance.map(|last| last.appended_wall_ms),
             image: image.clone(),
             end_offset: committed.end_offset,
             kraft_version: committed.kraft_version,

@@ -14,6 +14,7 @@ use std::time::Duration;
 pub struct ControllerMetrics {
     unclean_elections: AtomicU64,
     eligible_elections: AtomicU64,
+    expired_sessions: AtomicU64,
     commit_count: AtomicU64,
     /// Time of all commits together.
     commit_ms: AtomicU64,
@@ -65,6 +66,11 @@ impl ControllerMetrics {
         }
     }
 
+    /// Counts a broker that was fenced because its heartbeats stopped.
+    pub fn count_expired_session(&self) {
+        self.expired_sessions.fetch_add(1, Ordering::Relaxed);
+    }
+
     /// The time since the last heartbeat of a broker, or since the controller became active; none
     /// while it is not.
     pub(super) fn ms_since_heartbeat(&self, broker_id: i32, now_ms: u64) -> Option<u64> {
@@ -81,6 +87,8 @@ impl ControllerMetrics {
     }
 
     pub(super) fn collect_events(&self, exposition: &mut Exposition) {
+        let expired_sessions = self.expired_sessions.load(Ordering::Relaxed);
+        exposition.sample(&families::TIMED_OUT_HEARTBEATS, &[], expired_sessions);
         for (family, histogram) in [
             (&families::EVENT_QUEUE_TIME, &self.event_queue_time),
             (&families::EVENT_PROCESSING_TIME, &self.event_processing_time),

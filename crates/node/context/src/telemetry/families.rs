@@ -29,6 +29,11 @@ families! {
     LAST_APPLIED_RECORD_OFFSET, Gauge,
         "kafka_server_broker_metadata_metrics_last_applied_record_offset",
         "Offset of the last metadata record applied on this node; -1 before the first.";
+    LAST_APPLIED_RECORD_LAG, Gauge,
+        "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms",
+        "Age of the last metadata record applied on this node, in milliseconds.";
+    METADATA_VERSION, Gauge, "kafka_server_metadataloader_currentmetadataversion",
+        "Feature level of metadata.version.";
     BUILD_INFO, Gauge, "klamm_build_info",
         "Always 1; the label holds the Klamm version.";
     UNCLEAN_LEADER_ELECTIONS, Counter,
@@ -171,6 +176,17 @@ families! {
         "Bytes of record batches replicated from leaders.";
     REPLICATION_BYTES_OUT, Counter, "kafka_server_brokertopicmetrics_replicationbytesout_total",
         "Bytes of record batches sent to followers.";
+    MISSING_KEY_BATCHES, Counter,
+        "kafka_server_brokertopicmetrics_nokeycompactedtopicrecords_total",
+        "Batches rejected for a record without a key in a compacted topic.";
+    INVALID_MAGIC_BATCHES, Counter,
+        "kafka_server_brokertopicmetrics_invalidmagicnumberrecords_total",
+        "Rejected batches with an unsupported format version.";
+    INVALID_CRC_BATCHES, Counter, "kafka_server_brokertopicmetrics_invalidmessagecrcrecords_total",
+        "Rejected batches with a wrong checksum.";
+    INVALID_SEQUENCE_BATCHES, Counter,
+        "kafka_server_brokertopicmetrics_invalidoffsetorsequencerecords_total",
+        "Rejected batches whose offsets, record count or sequence number are malformed.";
 
     FETCHER_MAX_LAG, Gauge, "kafka_server_replicafetchermanager_maxlag",
         "Maximum lag of any follower replica on this broker, in committed records.";
@@ -199,10 +215,14 @@ families! {
         "Partitions led by this broker whose ISR is smaller than min.insync.replicas.";
     AT_MIN_ISR_PARTITION_COUNT, Gauge, "kafka_server_replicamanager_atminisrpartitioncount",
         "Partitions led by this broker whose ISR size equals min.insync.replicas.";
+    REASSIGNING_PARTITIONS, Gauge, "kafka_server_replicamanager_reassigningpartitions",
+        "Partitions led by this broker that are being reassigned.";
     LATE_TRANSACTIONS, Gauge, "kafka_server_replicamanager_partitionswithlatetransactionscount",
         "Partitions led by this broker with an open transaction that has had no writes for \
          transaction.max.timeout.ms plus five minutes. It blocks read_committed consumers; see \
          klamm transactions find-hanging.";
+    PRODUCER_ID_COUNT, Gauge, "kafka_server_replicamanager_produceridcount",
+        "Producer ids that the replicas on this broker remember, counted once per replica.";
     ISR_EXPANDS, Counter, "kafka_server_replicamanager_isrexpands_total",
         "ISR expansions of partitions led by this broker.";
     ISR_SHRINKS, Counter, "kafka_server_replicamanager_isrshrinks_total",
@@ -220,6 +240,8 @@ families! {
          else 0.";
     AT_MIN_ISR, Gauge, "kafka_cluster_partition_atminisr",
         "1 if this broker leads the partition and its ISR size equals min.insync.replicas, else 0.";
+    LAST_STABLE_OFFSET_LAG, Gauge, "kafka_cluster_partition_laststableoffsetlag",
+        "Committed offsets that an open transaction hides from read_committed consumers.";
     LOG_SIZE, Gauge, "kafka_log_log_size",
         "Total size of the log's segments, in bytes.";
     LOG_SEGMENTS, Gauge, "kafka_log_log_numlogsegments",
@@ -238,6 +260,8 @@ families! {
         "Problems of this broker's disks and records that klamm cluster health reports.";
     OFFLINE_LOG_DIRECTORY_COUNT, Gauge, "kafka_log_logmanager_offlinelogdirectorycount",
         "Offline log directories.";
+    CORDONED_LOG_DIRECTORY_COUNT, Gauge, "kafka_log_logmanager_cordonedlogdirectorycount",
+        "Log directories that get no new replicas, because of cordoned.log.dirs.";
     LOG_FLUSH_TIME, Histogram, "kafka_log_logflushstats_logflushrateandtimems",
         "Time to flush a partition's log to disk, in milliseconds.";
     FETCH_SESSIONS, Gauge, "kafka_server_fetchsessioncache_numincrementalfetchsessions",
@@ -480,6 +504,13 @@ families! {
         "1 on the active controller, else 0.";
     METADATA_ERROR_COUNT, Gauge, "kafka_controller_kafkacontroller_metadataerrorcount",
         "Always 0: a node stops at a metadata record that it cannot apply.";
+    CONTROLLER_APPLIED_RECORD_LAG, Gauge, "kafka_controller_kafkacontroller_lastappliedrecordlagms",
+        "Age of the last metadata record applied on this controller, in milliseconds.";
+    NEW_ACTIVE_CONTROLLERS, Gauge, "kafka_controller_kafkacontroller_newactivecontrollerscount",
+        "Changes of the active controller that this node has seen since it started.";
+    TIMED_OUT_HEARTBEATS, Gauge, "kafka_controller_kafkacontroller_timedoutbrokerheartbeatcount",
+        "Brokers that this controller has fenced since the node started, because their sessions \
+         expired.";
     EVENT_QUEUE_TIME, Histogram, "kafka_controller_controllereventmanager_eventqueuetimems",
         "Time that a request waits for the active controller, in milliseconds.";
     EVENT_PROCESSING_TIME, Histogram,

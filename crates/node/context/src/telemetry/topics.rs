@@ -6,6 +6,7 @@
 use super::families;
 use exposition::{Exposition, Family};
 use net::sharded::Sharded;
+use protocol::records::{BatchError, InvalidRecord, ProduceError, RecordViolation};
 use protocol::sync::lock;
 use std::collections::BTreeMap;
 use std::fmt;
@@ -47,6 +48,10 @@ struct Counters {
     failed_share_acknowledgements: AtomicU64,
     replicated_in: AtomicU64,
     replicated_out: AtomicU64,
+    missing_key: AtomicU64,
+    invalid_magic: AtomicU64,
+    invalid_crc: AtomicU64,
+    invalid_sequence: AtomicU64,
 }
 
 type Part = fn(&Counters) -> &AtomicU64;
@@ -71,7 +76,11 @@ static SHARE_PARTS: [(&Family, Part); 4] = [
 ];
 
 /// Those that Kafka has for all topics together only.
-static PARTS_OF_ALL: [(&Family, Part); 2] = [
+static PARTS_OF_ALL: [(&Family, Part); 6] = [
+    (&families::MISSING_KEY_BATCHES, |counters| &counters.missing_key),
+    (&families::INVALID_MAGIC_BATCHES, |counters| &counters.invalid_magic),
+    (&families::INVALID_CRC_BATCHES, |counters| &counters.invalid_crc),
+    (&families::INVALID_SEQUENCE_BATCHES, |counters| &counters.invalid_sequence),
     (&families::REPLICATION_BYTES_IN, |counters| &counters.replicated_in),
     (&families::REPLICATION_BYTES_OUT, |counters| &counters.replicated_out),
 ];
@@ -125,6 +134,25 @@ impl TopicMetrics {
     /// Counts bytes of batches that are too large.
     pub fn count_rejected_bytes(&self, bytes: u64) {
         self.add(|counters| &counters.bytes_rejected, bytes);
+    }
+
+    /// Counts a batch that failed validation, if Kafka has a metric for the reason.
+    pub fn count_invalid_batch(&self, error: &ProduceError) {
+        let lacks_key = |record: &InvalidRecord| record.violation == RecordViolation::NoKey;
+        let part: Part = match error {
+            ProduceError::Batch(BatchError::CrcMismatch { .. }) => |it| &it.invalid_crc,
+            ProduceError::Batch(BatchError::UnsupportedMagic(_) | BatchError::UnknownMagic(_)) => {
+                |it| &it.invalid_magic
+            }
+            ProduceError::BaseOffset(_)
+            | ProduceError::RecordCount(_)
+            | ProduceError::LastOffsetDelta { .. }
+            | ProduceError::ControlBatch
+            | ProduceError::ProducerFields { .. } => |it| &it.invalid_sequence,
+            _ if error.invalid_records().iter().any(lacks_key) => |it| &it.missing_key,
+            _ => return,
+        };
+        self.add(part, 1);
     }
 
     /// Counts appended batches of a producer.

@@ -242,9 +242,8 @@ impl LocalPartition {
         }
         let error_code = error.error_code();
         let mut failure = ProduceFailure::from(error_code);
-        if let AppendError::Produce(refused) = error
-            && !refused.invalid_records().is_empty()
-        {
+        if let AppendError::Produce(refused) = error {
+            self.metrics().count_invalid_batch(refused);
             failure.records = refused.invalid_records().to_vec();
         }
         failure.message = match error {

@@ -15,6 +15,7 @@ impl LocalPartition {
         }
         let log = self.log();
         let name = self.topic_partition();
+        let high_watermark = self.high_watermark();
         ReplicaStatus {
             leadership: self.leadership(image),
             log: Some(LogStatus {
@@ -24,6 +25,8 @@ impl LocalPartition {
                 segment_count: log.segment_count(),
                 start_offset: log.log_start_offset(),
                 end_offset: log.log_end_offset(),
+                last_stable_offset_lag: high_watermark.0 - log.last_stable_offset(high_watermark).0,
+                producer_count: log.with_producers(|state| state.producers().len()),
             }),
         }
     }
@@ -39,6 +42,7 @@ impl LocalPartition {
             replica_count: replicas.len().saturating_sub(adding.len()),
             isr_count,
             isr_count_min: isr_count_min.min(replicas.len()),
+            is_reassigning: !adding.is_empty() || !registration.removing_replicas.is_empty(),
             transaction_ms: self.log().with_producers(ProducerState::open_transaction_ms),
         })
     }

@@ -45,6 +45,8 @@ impl GaugeSource for ControllerGauges {
         exposition.sample(&families::METADATA_ERROR_COUNT, &[], 0_u64);
         self.metrics.collect_events(exposition);
         let published = self.metadata.current();
+        let lag_ms = published.lag_ms(self.clock.now().wall_ms);
+        exposition.sample(&families::CONTROLLER_APPLIED_RECORD_LAG, &[], lag_ms);
         let cluster = published.image.cluster();
         collect_brokers(cluster, exposition);
         for broker in cluster.brokers() {

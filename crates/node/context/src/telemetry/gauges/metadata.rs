@@ -1,6 +1,7 @@
-//! Offset up to which the node has applied the metadata log.
+//! The node's position in the metadata log, and the metadata version there.
 
 use super::GaugeSource;
+use crate::clock::Clock;
 use crate::metadata_cache::MetadataCache;
 use crate::telemetry::families;
 use exposition::Exposition;
@@ -10,17 +11,23 @@ use std::sync::Arc;
 #[derive(Debug)]
 pub struct MetadataGauges {
     metadata: Arc<MetadataCache>,
+    clock: Clock,
 }
 
 impl MetadataGauges {
-    pub const fn new(metadata: Arc<MetadataCache>) -> Self {
-        Self { metadata }
+    pub const fn new(metadata: Arc<MetadataCache>, clock: Clock) -> Self {
+        Self { metadata, clock }
     }
 }
 
 impl GaugeSource for MetadataGauges {
     fn collect(&self, exposition: &mut Exposition) {
-        let applied = self.metadata.current().end_offset.0 - 1;
-        exposition.sample(&families::LAST_APPLIED_RECORD_OFFSET, &[], applied);
+        let published = self.metadata.current();
+        exposition.sample(&families::LAST_APPLIED_RECORD_OFFSET, &[], published.end_offset.0 - 1);
+        let lag_ms = published.lag_ms(self.clock.now().wall_ms);
+        exposition.sample(&families::LAST_APPLIED_RECORD_LAG, &[], lag_ms);
+        if let Some(version) = published.image.features().metadata_version() {
+            exposition.sample(&families::METADATA_VERSION, &[], i64::from(version.level()));
+        }
     }
 }

@@ -55,6 +55,8 @@ impl GaugeSource for QuorumGauges {
             }
         };
         let high_watermark = self.quorum.high_watermark();
+        let leader_count = self.quorum.status().borrow().leader_count;
+        exposition.sample(&families::NEW_ACTIVE_CONTROLLERS, &[], leader_count);
         let state = [("current_state", state)];
         exposition.sample(&families::RAFT_STATE, &state, 1_u64);
         for (family, value) in [

@@ -31,6 +31,8 @@ pub struct LeadershipStatus {
     pub isr_count: usize,
     /// `min.insync.replicas`, at most the number of replicas.
     pub isr_count_min: usize,
+    /// Whether a reassignment is adding or removing replicas.
+    pub is_reassigning: bool,
     /// The last write in the earliest open transaction, in milliseconds since 1970.
     pub transaction_ms: Option<i64>,
 }
@@ -50,6 +52,10 @@ pub struct LogStatus<'a> {
     pub start_offset: Offset,
     /// The offset the next record will get.
     pub end_offset: Offset,
+    /// The distance from the last stable offset to the high watermark.
+    pub last_stable_offset_lag: i64,
+    /// The producer ids that the log remembers.
+    pub producer_count: usize,
 }
 
 /// Gauges of a broker.
@@ -69,6 +75,8 @@ struct Counts {
     under_min_isr: u64,
     at_min_isr: u64,
     with_late_transaction: u64,
+    reassigning: u64,
+    producers: u64,
 }
 
 impl ReplicaGauges {
@@ -99,6 +107,8 @@ impl GaugeSource for ReplicaGauges {
             (&families::UNDER_MIN_ISR_PARTITION_COUNT, counts.under_min_isr),
             (&families::AT_MIN_ISR_PARTITION_COUNT, counts.at_min_isr),
             (&families::LATE_TRANSACTIONS, counts.with_late_transaction),
+            (&families::REASSIGNING_PARTITIONS, counts.reassigning),
+            (&families::PRODUCER_ID_COUNT, counts.producers),
         ] {
             exposition.sample(family, &[], count);
         }
@@ -110,7 +120,9 @@ impl Counts {
     fn add(&mut self, replica: &ReplicaStatus<'_>, late_ms: i64) {
         self.replicas += 1;
         self.offline += u64::from(replica.log.is_none());
+        self.producers += replica.log.as_ref().map_or(0, |log| log.producer_count as u64);
         if let Some(led) = &replica.leadership {
+            self.reassigning += u64::from(led.is_reassigning);
             self.leaders += 1;
             self.under_replicated += u64::from(led.is_under_replicated());
             self.under_min_isr += u64::from(led.is_under_min_isr());
@@ -141,6 +153,7 @@ fn collect_log(log: &LogStatus<'_>, labels: &[(&str, &str)], exposition: &mut Ex
     exposition.sample(&families::LOG_SEGMENTS, labels, segment_count);
     exposition.sample(&families::LOG_START_OFFSET, labels, log.start_offset.0);
     exposition.sample(&families::LOG_END_OFFSET, labels, log.end_offset.0);
+    exposition.sample(&families::LAST_STABLE_OFFSET_LAG, labels, log.last_stable_offset_lag);
 }
 
 /// As in Kafka, everything is 0 for a partition that is led elsewhere.

@@ -32,12 +32,15 @@ impl Replicas for FiveReplicas {
                 segment_count: 2,
                 start_offset: Offset(10),
                 end_offset: Offset(20 + partition as i64),
+                last_stable_offset_lag: partition as i64,
+                producer_count: 2,
             };
             see(&ReplicaStatus {
                 leadership: (isr_count > 0).then_some(LeadershipStatus {
                     replica_count: 3,
                     isr_count,
                     isr_count_min: 2,
+                    is_reassigning: isr_count == 3,
                     // The last ones are 19 and 21 minutes old.
                     transaction_ms: match isr_count {
                         3 => None,
@@ -96,6 +99,8 @@ async fn replicas_are_counted_as_kafka_counts_them() {
         ("underminisrpartitioncount", 1.0),
         ("atminisrpartitioncount", 1.0),
         ("partitionswithlatetransactionscount", 1.0),
+        ("reassigningpartitions", 1.0),
+        ("produceridcount", 8.0),
     ] {
         let name = format!("kafka_server_replicamanager_{name}");
         assert_eq!(metrics.value(&name, &[]), Some(value), "{name}");
@@ -116,6 +121,7 @@ async fn replicas_are_counted_as_kafka_counts_them() {
         ("underreplicated", 1.0, 0.0),
         ("underminisr", 1.0, 0.0),
         ("atminisr", 0.0, 0.0),
+        ("laststableoffsetlag", 2.0, 3.0),
     ] {
         let name = format!("kafka_cluster_partition_{name}");
         let of = |partition| metrics.value(&name, &[("topic", "orders"), ("partition", partition)]);
@@ -177,8 +183,9 @@ async fn idle_time_is_a_part_of_the_time() {
 async fn a_controller_counts_what_the_metadata_has() {
     let metadata = Arc::new(MetadataCache::default());
     let telemetry = Telemetry::default();
-    telemetry.add_source(Arc::new(MetadataGauges::new(Arc::clone(&metadata))));
     let clock = Clock::system();
+    telemetry.add_source(Arc::new(MetadataGauges::new(Arc::clone(&metadata), clock.clone())));
+    telemetry.controller().count_expired_session();
     telemetry.controller().begin_heartbeats(clock.now().monotonic_ms);
     advance(Duration::from_secs(3)).await;
     telemetry.controller().note_heartbeat(1, clock.now().monotonic_ms);
@@ -192,10 +199,14 @@ async fn a_controller_counts_what_the_metadata_has() {
     }));
     let applied = "kafka_server_broker_metadata_metrics_last_applied_record_offset";
     assert_eq!(scrape(&telemetry).await.value(applied, &[]), Some(-1.0));
-    metadata.publish(Published { image: image(), end_offset: Offset(8), ..Published::default() });
+    let (end_offset, appended_ms) = (Offset(8), Some(0));
+    metadata.publish(Published { image: image(), end_offset, appended_ms, kraft_version: 0 });
     let metrics = scrape(&telemetry).await;
     assert_eq!(metrics.value(applied, &[]), Some(7.0));
+    let lag = "kafka_server_broker_metadata_metrics_last_applied_record_lag_ms";
+    assert!(metrics.value(lag, &[]) > Some(1e12));
     for (name, value) in [
+        ("timedoutbrokerheartbeatcount", 1.0),
         ("activecontrollercount", 1.0),
         ("activebrokercount", 2.0),
         ("fencedbrokercount", 1.0),
