@@ -96,8 +96,8 @@ impl ControllerNode {
     ) -> Result<(), ErrorCode> {
         // The ACLs are loaded only after an election. Anonymous voters cannot be super users
         // without exempting all anonymous clients from the ACLs.
-        let is_exempt =
-            self.has_anonymous_voters && self.authorizer.is_loading_and_open_by_default();
+        let principal = &context.connection.principal;
+        let is_exempt = self.has_anonymous_voters && self.authorizer.exempts_voter(principal);
         if !is_exempt && !self.authorise(context, Operation::ClusterAction, Resource::Cluster) {
             return Err(ErrorCode::CLUSTER_AUTHORIZATION_FAILED);
         }

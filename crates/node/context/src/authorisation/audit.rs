@@ -25,6 +25,7 @@ pub(super) struct AuditLog {
     /// The denials for which `denials` has no room.
     further_denials: RepeatedEvents<Principal>,
     denial_count: AtomicU64,
+    exempt_voters: RepeatedEvents<Principal>,
 }
 
 /// A change that a client has made to the cluster.
@@ -50,6 +51,17 @@ pub enum ChangeKind {
 }
 
 impl AuditLog {
+    pub(super) fn log_exempt_voter(&self, principal: &Principal) {
+        if self.exempt_voters.note(principal.clone()).is_some() {
+            warn!(
+                principal = principal.to_string(),
+                "klamm.quorum.anonymous.voters has admitted a Raft request of an authenticated \
+                 principal, and admits every principal until the ACLs are loaded; add the \
+                 principals of the controllers to super.users on all nodes, and remove the key"
+            );
+        }
+    }
+
     pub(super) fn log_denied(
         &self,
         sender: Sender<'_>,

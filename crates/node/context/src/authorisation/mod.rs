@@ -72,10 +72,17 @@ impl Authorizer {
         self.policy.is_some()
     }
 
-    /// Whether the ACLs are not loaded yet, and a resource without ACLs is open to everyone.
-    pub fn is_loading_and_open_by_default(&self) -> bool {
-        self.policy.as_ref().is_some_and(|it| it.allow_everyone_if_no_acl_found)
-            && self.acls.borrow().is_none()
+    /// Whether `klamm.quorum.anonymous.voters` admits a Raft request: the ACLs are not loaded yet,
+    /// and a resource without ACLs is open to everyone. A node that authenticates needs no such
+    /// exemption, so the log warns about its principal.
+    pub fn exempts_voter(&self, principal: &Principal) -> bool {
+        let Some(policy) = &self.policy else { return false };
+        let is_exempt = policy.allow_everyone_if_no_acl_found && self.acls.borrow().is_none();
+        let is_named = *principal != Principal::anonymous();
+        if is_exempt && is_named && !policy.super_users.contains(principal) {
+            self.audit.log_exempt_voter(principal);
+        }
+        is_exempt
     }
 
     /// Whether the sender may do an operation that it has requested. The result is audited.

@@ -23,11 +23,11 @@ async fn only_super_users_are_allowed_until_the_acls_are_loaded() {
         ]
     };
     assert_eq!([results(&admin), results(&alice)], [[true; 2], [false; 2]]);
-    assert!(authorizer.is_loading_and_open_by_default());
+    assert!(authorizer.exempts_voter(&alice));
     rights.set([]);
     assert_eq!(results(&alice), [true; 2]);
-    assert!(!authorizer.is_loading_and_open_by_default());
-    assert!(!Rights::unloaded(Some(Policy::default())).authorizer.is_loading_and_open_by_default());
+    assert!(!authorizer.exempts_voter(&alice));
+    assert!(!Rights::unloaded(Some(Policy::default())).authorizer.exempts_voter(&alice));
 }
 
 #[test]
