@@ -36,7 +36,7 @@ mod world;
 
 pub use cluster::application::{
     Host, QueueCounters, RegistryCounters, StreamsCounters, StreamsOutcome, Testbed, TierCounters,
-    run_queue, run_registry, run_streams, run_testbed, run_tier,
+    run_degraded, run_queue, run_registry, run_streams, run_testbed, run_tier,
 };
 pub use cluster::{run_cluster, run_cluster_with_failing_disks, run_cluster_with_latency};
 pub use cores::{CoresCounters, CoresOutcome, run_cores};

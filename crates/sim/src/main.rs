@@ -19,6 +19,7 @@ const USAGE: &str = "\
 usage: sim [SUBJECT] --seed N [--steps M] [--count K]
   --cluster  three brokers and three controllers instead of one node
   --disks    that cluster with volumes that decay, hang and are replaced
+  --degraded that cluster with a paused broker, a slow follower and frozen disks
   --latency  that cluster without faults, with a round trip of 100 to 400 ms
   --streams  three instances of a klamm-streams application on that cluster
   --queue    the workers of a share group on that cluster
@@ -38,6 +39,7 @@ enum Subject {
     Node,
     Cluster,
     Disks,
+    Degraded,
     Latency,
     Streams,
     Queue,
@@ -66,6 +68,7 @@ fn main() -> ExitCode {
         Subject::Disks => {
             run_clusters("--disks", sim::run_cluster_with_failing_disks, seeds, arguments.steps)
         }
+        Subject::Degraded => run_degraded(seeds, arguments.steps),
         Subject::Latency => run_with_latency(seeds),
         Subject::Streams => run_application(
             "--streams",
@@ -118,6 +121,14 @@ fn run_clusters(
     }
     eprintln!("runs did too little:{total}");
     ExitCode::FAILURE
+}
+
+fn run_degraded(seeds: Range<u64>, steps: u32) -> ExitCode {
+    let options = |seed| format!("--degraded --seed {seed} --steps {steps}");
+    match run_seeds(seeds, |seed| sim::run_degraded(seed, steps), options) {
+        Some(_) => ExitCode::SUCCESS,
+        None => ExitCode::FAILURE,
+    }
 }
 
 fn run_with_latency(seeds: Range<u64>) -> ExitCode {
@@ -190,6 +201,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
     let (subject, arguments) = match arguments.split_first() {
         Some((first, rest)) if first == "--cluster" => (Subject::Cluster, rest),
         Some((first, rest)) if first == "--disks" => (Subject::Disks, rest),
+        Some((first, rest)) if first == "--degraded" => (Subject::Degraded, rest),
         Some((first, rest)) if first == "--latency" => (Subject::Latency, rest),
         Some((first, rest)) if first == "--cores" => (Subject::Cores, rest),
         Some((first, rest)) if first == "--streams" => (Subject::Streams, rest),

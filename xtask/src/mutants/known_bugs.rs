@@ -45,6 +45,10 @@ const ACLS: Tests = Tests { program: "security", filter: "acl::" };
 const AUTHORIZER: Tests = Tests { program: "context", filter: "authorisation::" };
 const ACL_NODES: Tests = Tests { program: "node", filter: "acls::" };
 const SATURATED: Tests = Tests { program: "node", filter: "saturated_link::" };
+const SLOW_FOLLOWER: Tests = Tests { program: "node", filter: "slow_follower::" };
+const PAUSES: Tests = Tests { program: "node", filter: "paused_leader::" };
+const HANGING_DISK: Tests = Tests { program: "node", filter: "hanging_disk::" };
+const GROWN_QUORUM: Tests = Tests { program: "node", filter: "one_static_voter" };
 const NO_CONTROLLER: Tests = Tests { program: "node", filter: "without_controller::" };
 const RECOVERY: Tests = Tests { program: "node", filter: "unclean_recovery::" };
 const PRODUCE: Tests = Tests { program: "broker", filter: "api::produce::" };
@@ -167,6 +171,14 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("a_rolled_back_leader_votes", "restored volumes", LOST_LOGS).not_simulated(),
     bug("slow_disks_keep_their_stall_timeout", "flapping leaders", STALLS).not_simulated(),
     bug("stalled_leaders_accept_appends", "lost acks=1 records", BROKER).not_simulated(),
+    bug("leaders_fail_over_to_frozen_disks", "volume snapshots", HANGING_DISK).not_simulated(),
+    bug("slow_followers_throttle_producers_for_good", "degraded disks", SLOW_FOLLOWER)
+        .not_simulated(),
+    bug("paused_leaders_acknowledge_at_once", "lost acks=1 records", PAUSES).not_simulated(),
+    bug("heartbeats_hide_a_fencing", "lost acks=1 records", PAUSES).not_simulated(),
+    bug("new_voters_abstain_beside_a_sole_voter", "static quorums", GROWN_QUORUM).not_simulated(),
+    bug("elections_wait_for_long_dead_replicas", "KIP-966", RECOVERY).not_simulated(),
+    bug("restores_fill_a_freed_disk", "full disks", LOST_FILES).not_simulated(),
     bug("followers_copy_impossible_gaps_and_epochs", "Kafka 4.3", PLAUSIBILITY).not_simulated(),
     bug("scrubbing_trusts_what_no_checksum_covers", "bit rot", SEGMENT_REPAIR).not_simulated(),
     bug("scrubbing_blames_one_of_two_overlapping_batches", "bit rot", SEGMENT_REPAIR)

@@ -42,6 +42,15 @@ fn a_share_group_finishes_each_job_and_no_confirmed_one_returns() {
 }
 
 #[test]
+fn a_pause_a_slow_follower_and_frozen_disks_cause_no_overreaction() {
+    for seed in [1, 2] {
+        let outcome = sim::run_degraded(seed, 3);
+        expect_none(seed, outcome.violation);
+        assert!(outcome.counters.acked > 500, "seed {seed}:{}", outcome.counters);
+    }
+}
+
+#[test]
 fn registries_lose_no_schema_and_give_no_id_two_meanings() {
     let mut total = sim::RegistryCounters::default();
     for seed in [1, 2] {

@@ -9,6 +9,7 @@
 //! `model` has the invariants. In addition, no instance may fail (`progress`).
 
 mod counters;
+mod degraded;
 mod faults;
 mod host;
 mod input;
@@ -32,6 +33,7 @@ use tokio::time::{Instant, sleep, timeout};
 use topology::{OUTPUTS, PARTITION_COUNT};
 
 pub use counters::Counters as StreamsCounters;
+pub use degraded::run_degraded;
 pub use host::Host;
 pub use queue::{Counters as QueueCounters, run_queue};
 pub use registry::{Counters as RegistryCounters, run_registry};

@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! seed ─> jobs and workers without faults ─> with faults ─> all faults end ─> no lag
-//!      ─> all brokers are killed ─> nothing is delivered again
+//!      ─> more jobs ─> all brokers are killed ─> nothing is delivered again
 //! ```
 //!
 //! Invariants:
@@ -11,6 +11,7 @@
 //! - `no_return`: a poll that begins after the confirmation of such an outcome does not return the
 //!   job.
 //! - `no_loss`: each job that was produced is accepted or rejected, or reaches the delivery limit.
+//! - `timely`: once the group has caught up, each job is delivered within a second.
 
 use super::testbed::{Testbed, run_testbed};
 use crate::clients::ClientParts;
@@ -37,6 +38,10 @@ const DELIVERY_LIMIT: i16 = 10;
 const SECOND: Duration = Duration::from_secs(1);
 /// Longer than a lock, a request timeout and the backlog together.
 const CATCH_UP: Duration = Duration::from_secs(180);
+/// The longest wait of a job for its first delivery, without faults.
+const DELIVERY_MAX: Duration = SECOND;
+/// Longer than a request that was sent during the faults can wait.
+const CALM: Duration = Duration::from_secs(35);
 
 // Name, printed form, and the least count in a hundred runs.
 counters! {
@@ -133,6 +138,13 @@ impl Queue {
             Err(error) = self.produce(&producer) => return Err(error.into()),
             ended = faults => ended?,
         }
+        producer.flush().await;
+        timeout(CATCH_UP, until_no_lag(&admin)).await.map_err(|_| "the lag does not end")?;
+        sleep(CALM).await;
+        let calm_since = Instant::now();
+        if let Ok(Err(error)) = timeout(10 * SECOND, self.produce(&producer)).await {
+            return Err(error.into());
+        }
         producer.close().await;
         timeout(CATCH_UP, until_no_lag(&admin)).await.map_err(|_| "the lag does not end")?;
         // A worker may still have a job whose lock was lost.
@@ -141,6 +153,7 @@ impl Queue {
         testbed.restart_brokers().await?;
         sleep(10 * SECOND).await;
         self.check_holders()?;
+        self.check_delays(calm_since)?;
         match self.jobs.borrow().iter().find(|(_, job)| !job.is_finished) {
             Some((name, _)) => Err(self.violate("no_loss", format!("job {name:?} was skipped"))),
             None => Ok(()),
@@ -149,7 +162,7 @@ impl Queue {
 
     async fn produce(&self, producer: &Producer) -> client::Result<Infallible> {
         let random = self.parts.random("jobs");
-        let mut count = 0;
+        let mut count = self.jobs.borrow().len();
         loop {
             for _ in 0..between(&random, 1, 6) {
                 count += 1;
@@ -249,6 +262,16 @@ impl Queue {
                 return Err(self.violate("one_holder", format!("job {id:?} had {early:?}")));
             }
             self.counters.borrow_mut().under_one_leader += early.len().saturating_sub(1) as u64;
+        }
+        Ok(())
+    }
+
+    fn check_delays(&self, since: Instant) -> Result<(), BoxError> {
+        for (id, job) in self.jobs.borrow().iter().filter(|(_, job)| job.sent_at >= since) {
+            let delay = job.deliveries.first().map(|first| first.received_at - job.sent_at);
+            if delay.is_none_or(|delay| delay > DELIVERY_MAX) {
+                return Err(self.violate("timely", format!("job {id:?} has waited {delay:?}")));
+            }
         }
         Ok(())
     }

@@ -9,7 +9,7 @@ use client::admin::{ConfigOp, ConfigResource, NewTopic};
 use client::{
     Admin, Consumer, ConsumerRecord, Producer, Properties, ShareConsumer, TopicPartition,
 };
-use std::net::Ipv4Addr;
+use std::net::{IpAddr, Ipv4Addr};
 use std::sync::Arc;
 use std::time::Duration;
 use streams::{BoxError, Streams};
@@ -19,6 +19,8 @@ use tokio::time::{sleep, timeout};
 const RUN_MAX: Duration = Duration::from_mins(45);
 /// Many round trips of a network without faults.
 const PROPAGATION: Duration = Duration::from_millis(200);
+/// The address of the clients of [`Testbed::client_of`].
+pub(super) const READER: IpAddr = IpAddr::V4(Ipv4Addr::new(10, 0, 3, 1));
 
 /// Three brokers, with the ids 1 to 3.
 pub struct Testbed<'a> {
@@ -115,7 +117,7 @@ impl Testbed<'_> {
     /// A further client, which bootstraps from one broker.
     pub fn client_of(&self, server: &str) -> client::Result<client::Cluster> {
         let parts = self.cluster.parts.clone();
-        let transport = Arc::new(parts.network.node("reader", Ipv4Addr::new(10, 0, 3, 1).into()));
+        let transport = Arc::new(parts.network.node("reader", READER));
         client::Cluster::builder(server).environment(transport, move || parts.wall_ms(), 0).build()
     }
 
