@@ -161,7 +161,7 @@ impl Client {
     pub(super) fn producer(&self, transactional_id: Option<&str>) -> ProducerFields {
         let request = InitProducerIdRequest {
             transactional_id: transactional_id.map(Into::into),
-            transaction_timeout_ms: 1000,
+            transaction_timeout_ms: 600_000,
             ..InitProducerIdRequest::default()
         };
         loop {

@@ -3,6 +3,7 @@
 pub(crate) mod clusters;
 mod found;
 mod health;
+mod lost_markers;
 mod restarting;
 mod secured;
 pub(crate) mod stage;

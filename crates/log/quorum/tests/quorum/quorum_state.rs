@@ -33,6 +33,20 @@ fn a_recovery_is_stored_in_both_versions() {
 }
 
 #[test]
+fn a_former_sole_voter_stays_known_until_its_new_voters_have_a_leader() {
+    let election = ElectionState { leader_id: Some(1), ..ElectionState::NONE };
+    let alone = QuorumState { election, kraft_version: KraftVersion::Zero, voter_ids: vec![1] };
+    let mut state = QuorumState::decode(&alone.encode()).unwrap();
+    assert!(state.election.was_sole_voter);
+
+    state.voter_ids = vec![1, 2, 3];
+    state.election.leader_id = None;
+    assert_eq!(QuorumState::decode(&state.encode()).as_ref(), Ok(&state));
+    state.election.leader_id = Some(1);
+    assert!(!QuorumState::decode(&state.encode()).unwrap().election.was_sole_voter);
+}
+
+#[test]
 fn a_malformed_file_is_refused() {
     for (text, message) in [
         ("{\"leaderId\":1,\"data_version\":2}", "data_version 2 is not known"),

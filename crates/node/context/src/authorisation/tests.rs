@@ -30,6 +30,20 @@ async fn only_super_users_are_allowed_until_the_acls_are_loaded() {
     assert!(!Rights::unloaded(Some(Policy::default())).authorizer.exempts_voter(&alice));
 }
 
+#[tokio::test(start_paused = true)]
+async fn an_exempt_voter_is_warned_of_once_unless_it_is_anonymous_or_a_super_user() {
+    let (admin, node) = (Principal::user("admin"), Principal::user("node-2"));
+    let policy =
+        Policy { super_users: [admin.clone()].into(), allow_everyone_if_no_acl_found: true };
+    let (rights, log) = (Rights::unloaded(Some(policy)), CapturedLog::start());
+    for principal in [&Principal::anonymous(), &admin, &node, &node] {
+        assert!(rights.authorizer.exempts_voter(principal));
+    }
+    let [line] = &log.lines()[..] else { panic!("{:?}", log.lines()) };
+    assert!(line.starts_with("WARN") && line.contains("super.users"), "{line}");
+    assert!(line.ends_with(r#"principal="User:node-2""#), "{line}");
+}
+
 #[test]
 fn authorized_operations_has_a_bit_for_each_allowed_operation() {
     let alice = Principal::user("alice");

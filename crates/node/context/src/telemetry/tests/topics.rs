@@ -3,6 +3,7 @@
 use super::scrape;
 use crate::telemetry::{Exposition, Family, Telemetry};
 use exposition::Kind;
+use protocol::records::{BatchError, ProduceError};
 use std::sync::Arc;
 
 const MESSAGES_IN: &str = "kafka_server_brokertopicmetrics_messagesin_total";
@@ -53,6 +54,23 @@ async fn each_event_of_a_topic_has_its_counter() {
         for labels in [&[][..], &[("topic", "orders")]] {
             assert_eq!(metrics.value(&name, labels), Some(value), "{name}");
         }
+    }
+}
+
+#[tokio::test]
+async fn an_invalid_batch_is_counted_by_its_reason() {
+    let telemetry = Telemetry::default();
+    let topic = telemetry.topics().handle("orders");
+    topic.count_invalid_batch(&BatchError::CrcMismatch { stored: 1, computed: 2 }.into());
+    topic.count_invalid_batch(&ProduceError::BaseOffset(1));
+    topic.count_invalid_batch(&ProduceError::ControlBatch);
+    topic.count_invalid_batch(&ProduceError::NoBatch);
+    let metrics = scrape(&telemetry).await;
+    for (name, count) in
+        [("invalidmessagecrc", 1.0), ("invalidoffsetorsequence", 2.0), ("nokeycompactedtopic", 0.0)]
+    {
+        let name = format!("kafka_server_brokertopicmetrics_{name}records_total");
+        assert_eq!(metrics.value(&name, &[]), Some(count), "{name}");
     }
 }
 
