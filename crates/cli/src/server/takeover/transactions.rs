@@ -5,16 +5,19 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;
+use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 use config::BrokerConfig;
 use coordinator::Record;
-use coordinator::transactions::{LastDecisions, TransactionPartition, TransactionState};
+use coordinator::transactions::{
+    LastDecisions, Transaction, TransactionPartition, TransactionState,
+};
 use metadata::image::{MetadataImage, PartitionRegistration};
 use metadata::topic_names::TRANSACTION_STATE;
 use protocol::compression::Decompressor;
-use protocol::records::{Batches, INFLATED_BYTES_MAX};
+use protocol::records::{BatchHeader, Batches, INFLATED_BYTES_MAX};
 use storage::checkpoint::CleanShutdown;
 use storage::names::{LogFileKind, LogFileName, LogFileStage};
 use storage::producer_state::{ProducerEntry, ProducerSnapshot};
@@ -53,13 +56,14 @@ impl Replicas<'_> {
         }
         let exposed: BTreeSet<_> =
             decisions.partitions().filter(|it| self.is_only_candidate(it)).cloned().collect();
-        // A single node writes the markers when it starts, before any producer can continue.
         let is_alone = self.image.cluster().brokers().all(|broker| broker.id == self.node_id);
-        if !is_alone && !exposed.is_empty() {
+        let is_running =
+            !self.directories.iter().all(|it| it.join(CleanShutdown::FILE_NAME).exists());
+        if !exposed.is_empty() && (is_running || !is_alone) {
             area.warning(format_args!(
                 "transactions write to partitions that no other broker can lead: {}. Kafka loses \
-                 their commit and abort markers while this node is down, so add replicas or stop \
-                 those producers first",
+                 their commit and abort markers while this node stops or is down, so stop those \
+                 producers first",
                 names(&exposed)
             ));
         }
@@ -73,12 +77,32 @@ impl Replicas<'_> {
             }
             snapshots.insert(partition, last_snapshot(&directory)?);
         }
+        for (id, decided) in decisions.succeeded() {
+            for partition in &decided.partitions {
+                let entry =
+                    snapshots.get(partition).and_then(|it| it.producer(decided.producer.id));
+                let first = entry.and_then(ProducerEntry::transaction_first_offset);
+                let directory = self.directory(partition.topic.as_str(), partition.partition);
+                if let Some((first, directory)) = first.zip(directory)
+                    && !has_marker(&directory, decided)?
+                {
+                    area.warning(format_args!(
+                        "a transaction of {:?} is {}, but still open in {}-{} from offset {first}, \
+                         and the next one has begun. Its records will share the outcome of the \
+                         next one; docs/migrate/brokers.md has the repair",
+                        id.as_str(),
+                        outcome(decided),
+                        partition.topic,
+                        partition.partition
+                    ));
+                }
+            }
+        }
         let open_epoch = |partition: &TransactionPartition, id| {
             snapshots.get(partition)?.producer(id).and_then(ProducerEntry::open_epoch)
         };
         for (id, decided) in decisions.unmarked(&open_epoch) {
-            let is_commit = decided.state == TransactionState::PrepareCommit;
-            let outcome = if is_commit { "committed" } else { "aborted" };
+            let outcome = outcome(&decided);
             let remedy = match is_alone {
                 true => "Klamm writes the missing markers when it starts, and Kafka does not",
                 false => {
@@ -109,6 +133,36 @@ impl Replicas<'_> {
         let mut paths = self.directories.iter().map(|it| it.join(format!("{topic}-{index}")));
         paths.find(|path| path.is_dir())
     }
+}
+
+fn outcome(decided: &Transaction) -> &'static str {
+    if decided.state == TransactionState::PrepareCommit { "committed" } else { "aborted" }
+}
+
+/// Whether a partition has a marker of the producer from the time of its decision or later.
+fn has_marker(directory: &Path, decided: &Transaction) -> Result<bool> {
+    for path in files(directory, LogFileKind::Records)?.iter().rev() {
+        let marked_ms = last_marker_ms(path, decided.producer.id.0);
+        if let Some(marked_ms) = marked_ms.with_context(|| format!("read {}", path.display()))? {
+            return Ok(marked_ms >= decided.updated_ms);
+        }
+    }
+    Ok(false)
+}
+
+/// The timestamp of a producer's last marker in a segment. Reads only the headers of the batches.
+fn last_marker_ms(segment: &Path, producer_id: i64) -> io::Result<Option<i64>> {
+    let mut file = BufReader::new(fs::File::open(segment)?);
+    let (mut bytes, mut found) = ([0; BatchHeader::SIZE], None);
+    while file.read_exact(&mut bytes).is_ok()
+        && let Ok(header) = BatchHeader::decode(&bytes)
+    {
+        if header.attributes.is_control() && header.producer_id == producer_id {
+            found = Some(header.max_timestamp_ms);
+        }
+        file.seek_relative((header.size() - BatchHeader::SIZE) as i64)?;
+    }
+    Ok(found)
 }
 
 /// Replays a partition of `__transaction_state`, up to a batch that is being written.

@@ -11,6 +11,7 @@ use std::collections::BTreeMap;
 
 use protocol::ids::{ProducerEpoch, ProducerId};
 
+use super::TransactionState;
 use super::record::{self, TransactionReplayError};
 use super::transaction::{FIRST_WITH_OWN_EPOCHS, Transaction, TransactionPartition};
 use crate::names::TransactionalId;
@@ -19,11 +20,19 @@ use crate::record::Record;
 /// The epoch of the producer's open transaction in a partition, if it has one there.
 pub type OpenEpoch<'a> = &'a dyn Fn(&TransactionPartition, ProducerId) -> Option<ProducerEpoch>;
 
-/// The last decision of each transactional id, unless another transaction has begun since.
+/// The last decision of each transactional id.
 #[derive(Debug, Clone, Default)]
 pub struct LastDecisions {
-    /// The transaction in its Prepare state, and whether its completion is recorded.
-    decisions: BTreeMap<TransactionalId, (Transaction, bool)>,
+    /// The transaction in its Prepare state, and what the coordinator has recorded since.
+    decisions: BTreeMap<TransactionalId, (Transaction, Since)>,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Since {
+    Nothing,
+    Completion,
+    /// The completion, and the beginning of the producer's next transaction.
+    NextTransaction,
 }
 
 impl LastDecisions {
@@ -39,16 +48,26 @@ impl LastDecisions {
     }
 
     pub(super) fn note(&mut self, id: &TransactionalId, transaction: Option<&Transaction>) {
-        let before = self.decisions.remove(id).map(|(decided, _)| decided);
+        let before = self.decisions.remove(id);
         let Some(transaction) = transaction else { return };
         if transaction.state.decision().is_some() {
-            self.decisions.insert(id.clone(), (transaction.clone(), false));
-        } else if let Some(decided) = before
-            && decided.state.decision() == transaction.state.completed()
+            self.decisions.insert(id.clone(), (transaction.clone(), Since::Nothing));
+        } else if let Some((decided, since)) = before
             && decided.producer_afterwards() == transaction.producer
         {
-            self.decisions.insert(id.clone(), (decided, true));
+            if decided.state.decision() == transaction.state.completed() {
+                self.decisions.insert(id.clone(), (decided, Since::Completion));
+            } else if since != Since::Nothing && transaction.state == TransactionState::Ongoing {
+                self.decisions.insert(id.clone(), (decided, Since::NextTransaction));
+            }
         }
+    }
+
+    /// The completed transactions whose producers have begun another one, each in its Prepare
+    /// state. Only a partition's log tells whether such a transaction has its marker.
+    pub fn succeeded(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
+        let all = self.decisions.iter();
+        all.filter_map(|(id, (it, since))| (*since == Since::NextTransaction).then_some((id, it)))
     }
 
     /// The partitions that the last decisions name.
@@ -61,7 +80,8 @@ impl LastDecisions {
     #[must_use]
     pub fn unmarked(self, open_epoch: OpenEpoch<'_>) -> Vec<(TransactionalId, Transaction)> {
         let mut unmarked = Vec::new();
-        for (id, (mut decided, is_complete)) in self.decisions {
+        for (id, (mut decided, since)) in self.decisions {
+            let is_complete = since == Since::Completion;
             let marker = decided.producer;
             // From version 2 on, the marker has the epoch of the next transaction.
             let has_own_epoch = decided.client_version >= FIRST_WITH_OWN_EPOCHS;
