@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use config::OffsetReset;
 use context::metadata_cache::MetadataCache;
 use context::telemetry::{Exposition, families};
 use coordinator::share_state::SharePartitionKey;
@@ -19,6 +20,7 @@ use protocol::topic::{TopicIdPartition, by_topic};
 use tokio::task::JoinSet;
 
 use super::Shares;
+use super::progress::{EARLIEST, LATEST};
 use crate::coordinators::groups::Groups;
 
 const INTERVAL: Duration = Duration::from_millis(BacklogWatch::INTERVAL_MS);
@@ -101,12 +103,9 @@ impl Shares {
                     if tasks.len() >= CONCURRENCY {
                         measured.extend(tasks.join_next().await.into_iter().flatten().flatten());
                     }
-                    tasks.spawn_boxed(Arc::clone(self).measure(
-                        group.clone(),
-                        topic,
-                        indexes,
-                        has_metrics,
-                    ));
+                    let (this, group) = (Arc::clone(self), group.clone());
+                    let reset = self.offset_reset(metadata, &group);
+                    tasks.spawn_boxed(this.measure(group, topic, indexes, reset, has_metrics));
                 }
             }
         }
@@ -114,19 +113,48 @@ impl Shares {
         measured
     }
 
+    fn offset_reset(&self, metadata: &MetadataCache, group: &GroupId) -> OffsetReset {
+        let (published, effective) = (metadata.current(), self.effective.current());
+        let share = &effective.config().groups.share;
+        share.of_group(published.group_values(group.as_str())).offset_reset
+    }
+
+    /// Measures all partitions of a topic. A partition without a start offset counts from the
+    /// offset that its first fetch would choose, so that an autoscaler starts a worker for it.
     async fn measure(
         self: Arc<Self>,
         group: GroupId,
         topic: Arc<TopicImage>,
-        indexes: Vec<i32>,
+        initialized: Vec<i32>,
+        reset: OffsetReset,
         has_metrics: bool,
     ) -> Measurements {
         let (before, mut measured) = (Arc::clone(&lock(&self.backlogs.0)), Measurements::new());
-        for (partition, progress) in self.progress(&group, &topic, indexes).await {
-            let Ok(progress) = progress else { continue };
-            let Some((end_offset, lag)) = progress.end_offset.zip(progress.lag()) else { continue };
+        let all = Vec::from_iter(topic.partitions.keys().copied());
+        let log_starts = self.offsets_in(&topic, &all, EARLIEST).await;
+        let progress = self.progress(&group, &topic, initialized.clone()).await;
+        let mut unstarted = all;
+        unstarted.retain(|index| !progress.contains_key(index));
+        let ends = self.offsets_in(&topic, &unstarted, LATEST).await;
+        let resets = self.offsets_in(&topic, &unstarted, self.timestamp_of(reset)).await;
+        let started = progress.into_iter().filter_map(|(index, progress)| {
+            let progress = progress.ok()?;
+            Some((index, progress.state.start_offset, progress.end_offset?, progress.lag()?))
+        });
+        let unstarted = ends.into_iter().filter_map(|(index, end)| {
+            let start = match initialized.contains(&index) {
+                true => {
+                    Some(*resets.get(&index)?).filter(|it| (0..end).contains(it)).unwrap_or(end)
+                }
+                false => 0,
+            };
+            Some((index, start, end, end - start))
+        });
+        for (partition, start_offset, end_offset, lag) in Vec::from_iter(started.chain(unstarted)) {
             let key = SharePartitionKey { group: group.clone(), topic_id: topic.id, partition };
-            let start_offset = progress.state.start_offset;
+            // Deleted records are no work.
+            let start_offset = log_starts.get(&partition).map_or(0, |it| *it).max(start_offset);
+            let lag = lag.min(end_offset - start_offset).max(0);
             let known = before.get(&key).filter(|before| before.start_offset == start_offset);
             let oldest_ms = match known.and_then(|known| known.oldest_ms) {
                 _ if lag == 0 || !has_metrics => None,
@@ -137,6 +165,18 @@ impl Shares {
             measured.insert(key, Measurement { topic, start_offset, end_offset, lag, oldest_ms });
         }
         measured
+    }
+
+    /// The timestamp for which ListOffsets finds the offset that `reset` chooses.
+    fn timestamp_of(&self, reset: OffsetReset) -> i64 {
+        match reset {
+            OffsetReset::Earliest => EARLIEST,
+            OffsetReset::Latest => LATEST,
+            OffsetReset::ByDuration(age) => {
+                let now_ms = self.sessions.partitions.environment.clock.wall_ms();
+                now_ms.saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX)).max(0)
+            }
+        }
     }
 }
 

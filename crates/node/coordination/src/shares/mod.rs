@@ -57,6 +57,7 @@ pub struct Shares {
     pub sessions: Arc<Sessions>,
     /// For the end offsets from which the lag is computed.
     leaders: BrokerPeers,
+    effective: Arc<EffectiveConfig>,
     backlogs: backlog::Published,
     unused_topics: Mutex<UnusedTopics>,
 }
@@ -90,6 +91,7 @@ impl Shares {
             state,
             sessions,
             leaders: peers("share-lag"),
+            effective: Arc::clone(effective),
             backlogs: backlog::Published::default(),
             unused_topics: Mutex::new(UnusedTopics::new(&environment.findings, local)),
         }
@@ -97,6 +99,6 @@ impl Shares {
 
     /// Reports the settings of groups that have no effect.
     pub fn check_settings(&self, delta: &MetadataDelta, image: &MetadataImage) {
-        lock(&self.unused_topics).apply(delta, image);
+        lock(&self.unused_topics).apply(self.effective.current().config(), delta, image);
     }
 }

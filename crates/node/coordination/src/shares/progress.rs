@@ -20,8 +20,8 @@ use super::Shares;
 
 const LEADER_TIMEOUT: Duration = Duration::from_secs(5);
 // The timestamps in ListOffsets for the end and the start of a partition.
-const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
+pub(super) const LATEST: i64 = -1;
+pub(super) const EARLIEST: i64 = -2;
 
 /// A share partition that has a start offset.
 #[derive(Debug, Clone)]
@@ -54,63 +54,64 @@ impl Shares {
             let key = SharePartitionKey { group: group.clone(), topic_id: topic.id, partition };
             (key, StateRequest::Summarize)
         });
-        let (mut results, mut by_leader) = (BTreeMap::new(), BTreeMap::<i32, Vec<_>>::new());
-        for (key, result) in self.state.send_all(requests.collect()).await {
-            match result {
-                Ok(state) if state.start_offset < 0 => {}
-                Ok(state) => {
-                    let leader = topic.partitions[&key.partition].leader;
-                    by_leader.entry(leader).or_default().push((key.partition, state));
-                }
-                Err(error_code) => _ = results.insert(key.partition, Err(error_code)),
-            }
-        }
-        for (leader, states) in by_leader {
-            let indexes = states.iter().map(|(index, _)| *index).collect();
-            let ends = self.offsets(BrokerId(leader), &topic.name, indexes, LATEST).await;
-            for (index, state) in states {
-                let end_offset = ends.as_ref().and_then(|ends| ends.get(&index)).copied();
-                results.insert(index, Ok(Progress { state, end_offset }));
-            }
-        }
-        results
+        let mut states = self.state.send_all(requests.collect()).await;
+        states.retain(|(_, result)| !result.as_ref().is_ok_and(|state| state.start_offset < 0));
+        let started = states.iter().filter(|(_, result)| result.is_ok());
+        let started = Vec::from_iter(started.map(|(key, _)| key.partition));
+        let ends = self.offsets_in(topic, &started, LATEST).await;
+        let progress = states.into_iter().map(|(key, result)| {
+            let end_offset = ends.get(&key.partition).copied();
+            (key.partition, result.map(|state| Progress { state, end_offset }))
+        });
+        progress.collect_map()
     }
 
-    /// The timestamp of the batch at `offset`, or of the first batch if that was deleted.
+    /// The timestamp of the batch at `offset`.
     pub(super) async fn timestamp_at(
         &self,
         topic: &TopicImage,
         index: i32,
-        mut offset: i64,
+        offset: i64,
     ) -> Option<i64> {
         let leader = BrokerId(topic.partitions.get(&index)?.leader);
-        for _ in 0..2 {
-            let partition = FetchPartition {
-                partition: index,
-                fetch_offset: offset,
-                partition_max_bytes: 1,
-                ..FetchPartition::default()
-            };
-            let fetched = FetchTopic {
-                topic: (*topic.name).into(),
-                topic_id: topic.id,
-                partitions: vec![partition],
-            };
-            let request =
-                |version| FetchRequest { max_bytes: 1, ..debugging_fetch(fetched, version) };
-            let response = self.leaders.ask(leader, LEADER_TIMEOUT, request).await.ok()?;
-            let response: FetchResponse<'_> = response.decode().ok()?;
-            if let Some(Records::Inline(records)) =
-                response.responses.first()?.partitions.first()?.records
-                && let Ok(header) = BatchHeader::decode(records)
-            {
-                return Some(header.max_timestamp_ms);
+        let partition = FetchPartition {
+            partition: index,
+            fetch_offset: offset,
+            partition_max_bytes: 1,
+            ..FetchPartition::default()
+        };
+        let fetched = FetchTopic {
+            topic: (*topic.name).into(),
+            topic_id: topic.id,
+            partitions: vec![partition],
+        };
+        let request = |version| FetchRequest { max_bytes: 1, ..debugging_fetch(fetched, version) };
+        let response = self.leaders.ask(leader, LEADER_TIMEOUT, request).await.ok()?;
+        let response: FetchResponse<'_> = response.decode().ok()?;
+        match response.responses.first()?.partitions.first()?.records {
+            Some(Records::Inline(records)) => {
+                Some(BatchHeader::decode(records).ok()?.max_timestamp_ms)
             }
-            let start =
-                self.offsets(leader, &topic.name, vec![index], EARLIEST).await?.remove(&index);
-            offset = start.filter(|start| *start > offset)?;
+            _ => None,
         }
-        None
+    }
+
+    /// The offsets at `timestamp` in those of the given partitions whose leaders respond.
+    pub(super) async fn offsets_in(
+        &self,
+        topic: &TopicImage,
+        indexes: &[i32],
+        timestamp: i64,
+    ) -> BTreeMap<i32, i64> {
+        let (mut found, mut by_leader) = (BTreeMap::new(), BTreeMap::<i32, Vec<_>>::new());
+        for index in indexes {
+            by_leader.entry(topic.partitions[index].leader).or_default().push(*index);
+        }
+        for (leader, indexes) in by_leader {
+            let offsets = self.offsets(BrokerId(leader), &topic.name, indexes, timestamp).await;
+            found.extend(offsets.into_iter().flatten());
+        }
+        found
     }
 
     /// The offsets at `timestamp` that a leader reports; none if it does not respond.

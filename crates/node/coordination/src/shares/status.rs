@@ -38,8 +38,11 @@ impl LedShare {
         if state.blocker.as_ref().map(|(reported, _)| reported) == blocker.as_ref() {
             return;
         }
+        // A window also closes at a number of ranges, which no setting raises.
+        let has_all_locks = matches!(&state.life, Life::Active { core, .. }
+            if core.counts().window_size >= state.settings.window_size_max.unsigned_abs());
         state.blocker = blocker.map(|blocker| {
-            let finding = self.finding_of(&blocker);
+            let finding = self.finding_of(&blocker, has_all_locks);
             warn!("{}", finding.message);
             (blocker, self.owner.environment.findings.raise(finding))
         });
@@ -81,7 +84,8 @@ impl LedShare {
         });
     }
 
-    fn finding_of(&self, Blocker { offset, delivery_count, cause }: &Blocker) -> Finding {
+    fn finding_of(&self, blocker: &Blocker, has_all_locks: bool) -> Finding {
+        let Blocker { offset, delivery_count, cause } = blocker;
         let (reason, next_step) = match cause {
             BlockCause::Holder(member) => (
                 format!("is held by member {member:?}, in delivery {delivery_count}"),
@@ -90,8 +94,13 @@ impl LedShare {
             ),
             BlockCause::Backoff => (
                 format!("waits for its backoff, after delivery {delivery_count}"),
-                "Lower the group's share.release.backoff.max.ms, or raise its \
-                 share.partition.max.record.locks.",
+                match has_all_locks {
+                    true => {
+                        "Lower the group's share.release.backoff.max.ms, or raise its \
+                         share.partition.max.record.locks."
+                    }
+                    false => "Lower the group's share.release.backoff.max.ms.",
+                },
             ),
             BlockCause::DeadLetterTopic => (
                 "waits for the dead-letter topic".to_owned(),

@@ -18,6 +18,8 @@ use super::{DropCause, Dropped, SharePartition, ShareSettings};
 /// The number of spans from which the window takes no further batch. The share coordinator stores
 /// all spans in one record, 20 bytes each, and Apache Kafka writes no record above 1 MiB.
 pub(super) const SPAN_COUNT_MAX: usize = 10_000;
+/// A larger batch enters the window in parts, because each of its offsets can become a span.
+const INTAKE_MAX: i64 = 20_000;
 
 /// A batch of the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -104,15 +106,18 @@ impl SharePartition {
             }
             self.archive(position..batch.start);
             position = batch.end;
-            if batch.start >= self.window.end() && (room <= 0 || !self.has_room_for_spans()) {
+            let has_room = room > 0 && self.has_room_for_spans();
+            if batch.start >= self.window.end() && !has_room {
                 break;
-            }
-            if *is_deliverable {
-                room -= (batch.end.0 - batch.start.max(self.window.end()).0).max(0);
             }
             if !is_deliverable {
                 self.archive(batch);
-            } else if !self.select(batch, settings, request, &mut delivery) {
+                continue;
+            }
+            let first_new = batch.start.max(self.window.end());
+            let end = batch.end.min(first_new.plus(if has_room { INTAKE_MAX } else { 0 }));
+            room -= (end.0 - first_new.0).max(0);
+            if !self.select(batch.start..end, settings, request, &mut delivery) || end < batch.end {
                 break;
             }
         }

@@ -165,6 +165,19 @@ fn the_window_closes_before_its_ranges_outgrow_one_record() {
 }
 
 #[test]
+fn a_huge_batch_enters_in_parts_whose_outcomes_fit_one_record() {
+    let mut queue = Queue::new(0);
+    queue.log = vec![batch(0, 70_000, true), batch(70_000, 70_010, true)];
+    assert_eq!((queue.fetch("a", 500), queue.fetch("b", 500)), (vec![(0, 19_999, 1)], vec![]));
+    queue.acknowledge("a", 0, 0, RELEASE);
+    queue.store();
+    assert_eq!(queue.fetch("b", 500), [(0, 0, 2)], "the window has no room for another part");
+    queue.acknowledge("a", 1, 19_999, ACCEPT);
+    queue.store();
+    assert_eq!(queue.fetch("a", 500), [(20_000, 39_999, 1)]);
+}
+
+#[test]
 fn records_that_are_given_up_without_a_letter_are_reported_once() {
     use DropCause::{Deleted, DeliveryLimit, Rejected};
     let mut queue = Queue::new(1);

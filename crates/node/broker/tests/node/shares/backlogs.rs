@@ -149,22 +149,47 @@ async fn a_quota_slows_a_worker_down_without_outlasting_its_locks() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_dead_letter_topic_without_the_feature_is_one_finding() {
+async fn a_dead_letter_topic_that_cannot_be_used_is_one_finding() {
     use protocol::generated::UpdateFeaturesRequest;
     use protocol::generated::update_features_request::FeatureUpdateKey;
     let cluster = Cluster::start("").await;
     configure_group(&cluster, "errors.deadletterqueue.topic.name", "dlq.g").await;
-    for (max_version_level, upgrade_type, expected_count) in [(1, 2, 1), (2, 1, 0)] {
+    let findings = || {
+        let all = cluster.brokers.iter().flat_map(|it| it.context.environment.findings.current());
+        Vec::from_iter(all.map(|it| it.message))
+    };
+    for (max_version_level, upgrade_type, reason) in [(1, 2, "below 2"), (2, 1, "does not exist")] {
         let feature = "share.version".into();
         let update =
             FeatureUpdateKey { feature, max_version_level, upgrade_type, ..Default::default() };
         let request = UpdateFeaturesRequest { feature_updates: vec![update], ..Default::default() };
         cluster.controller.context.controller.ask(&request, 1).await.unwrap();
         pass(SECOND).await;
-        let findings =
-            cluster.brokers.iter().flat_map(|it| it.context.environment.findings.current());
-        let findings = Vec::from_iter(findings);
-        assert_eq!(findings.len(), expected_count);
-        assert!(findings.iter().all(|it| it.message.contains("\"dlq.g\" of share group \"g\"")));
+        let [finding] = &findings()[..] else { panic!("{:?}", findings()) };
+        assert!(finding.contains("\"dlq.g\" of share group \"g\"") && finding.contains(reason));
+    }
+    configure_group(&cluster, "errors.deadletterqueue.topic.name", "").await;
+    pass(SECOND).await;
+    assert_eq!(findings(), [""; 0]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_backlog_lacks_deleted_records_and_includes_a_partition_that_no_worker_has_seen() {
+    let cluster = start_cluster().await;
+    assert_eq!(Worker::connect(&cluster, "a").await.fetch(1).await, []);
+    pass(60 * SECOND).await;
+    add_partition(&cluster).await;
+    produce(&cluster, 5).await;
+    let partition = replica(&cluster.brokers[cluster.leader()]).unwrap();
+    partition.delete_records(Some(Offset(2)), 0).await.unwrap();
+    pass(SECOND).await;
+    let mut replicas = cluster.brokers.iter().flat_map(|node| broker(node).partitions.all());
+    let added = replicas.find(|it| it.topic_partition().to_string() == "t-1" && it.is_leader());
+    append_to(&added.unwrap(), &mut batch(b"job"), Acks::All).await.unwrap();
+    pass(11 * SECOND).await;
+    let coordinator = leader_of(&cluster, CONSUMER_OFFSETS).unwrap();
+    for line in [r#"partition="0"} 3"#, r#"partition="1"} 1"#] {
+        let line = format!(r#"klamm_share_backlog_records{{group="g",topic="t",{line}"#);
+        assert!(has_metric(&cluster, coordinator, &line).await, "{line}");
     }
 }
