@@ -38,6 +38,7 @@ mod zookeeper;
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    process::abort_at_panics();
     process::apply_krb5_property(&tools::system::variables());
     #[cfg(feature = "connect")]
     ::connect::run_if_child(connect::plugins);

@@ -28,6 +28,8 @@ pub mod ids;
 pub mod json;
 pub mod mutants;
 pub mod nearest;
+#[doc(hidden)]
+pub mod panics;
 pub mod partitioning;
 pub mod random;
 pub mod record_frame;

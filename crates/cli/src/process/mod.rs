@@ -10,7 +10,7 @@ pub(crate) mod control;
 pub(crate) mod descriptors;
 pub(crate) mod log_levels;
 mod logger_names;
-pub(crate) mod panics;
+mod panics;
 pub(crate) mod presence;
 pub(crate) mod private_files;
 pub(crate) mod running;

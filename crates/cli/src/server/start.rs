@@ -31,7 +31,7 @@ use super::{container, first_start, host_name, request_memory, standalone};
 use crate::node_tools::storage::check_directory_names;
 use crate::platform;
 use crate::process::log_levels::{self, LogLevels};
-use crate::process::{c_library, descriptors, panics};
+use crate::process::{c_library, descriptors};
 
 /// A process that is fit for a node.
 #[derive(Debug)]
@@ -54,13 +54,12 @@ pub(crate) struct Prepared {
 }
 
 impl Process {
-    /// Begins the log, has panics abort, bounds the freed memory that is kept, raises the limit of
-    /// descriptors, starts the runtimes.
+    /// Begins the log, bounds the freed memory that is kept, raises the limit of descriptors, and
+    /// starts the runtimes.
     ///
     /// # Errors
     /// When `KLAMM_LOG` is not as it should be, or the operating system refuses threads.
     pub(crate) fn begin(variables: &[(String, String)], is_log_json: bool) -> Result<Self> {
-        panics::abort_at_panics();
         let log_levels = log_levels::install(variables, is_log_json)?;
         c_library::share_heaps();
         Ok(Self {

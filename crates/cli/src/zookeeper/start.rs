@@ -80,7 +80,6 @@ pub(super) fn run_server(
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    process::abort_at_panics();
     process::install_log(&configuration.variables, out.objects().is_some())?;
     let (mut config, warnings) = configuration.load()?;
     for warning in warnings {

@@ -13,6 +13,7 @@ use connect_tasks::host::{Metric, MetricValue};
 use exposition::{Exposition, Family, Kind};
 use net::BoxFuture;
 use net::transport::Transport;
+use protocol::panics;
 use rest::{MetricsEndpoint, Monitored};
 use tokio::sync::watch;
 
@@ -31,6 +32,8 @@ const RESTARTS: Family = Family {
     kind: Kind::Counter,
     help: "Automatic restarts of a task, or of a connector instance if the task label is empty.",
 };
+const PARSER_PANICS: Family =
+    Family { name: panics::METRIC_NAME, kind: Kind::Counter, help: panics::METRIC_HELP };
 const OPEN_FDS: Family =
     Family { name: "process_open_fds", help: "Open file descriptors.", ..GAUGES };
 const MAX_FDS: Family =
@@ -71,6 +74,7 @@ impl Monitored for WorkerMetrics {
                     count,
                 );
             }
+            exposition.sample(&PARSER_PANICS, &[], panics::count());
             if let Some(usage) = descriptors::usage() {
                 exposition.sample(&OPEN_FDS, &[], usage.open_count);
                 exposition.sample(&MAX_FDS, &[], usage.limit);

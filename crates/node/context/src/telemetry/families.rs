@@ -62,6 +62,8 @@ families! {
         "Read system calls.";
     DISK_SYSCW, Gauge, "kafka_server_kafkaserver_linux_disk_syscw",
         "Write system calls.";
+    PARSER_PANICS, Counter, "klamm_parser_panics_total",
+        "Schemas and records on which a parser has panicked.";
     PROCESS_CPU_SECONDS, Counter, "process_cpu_seconds_total",
         "CPU time of the process, in seconds.";
     PROCESS_RESIDENT_MEMORY_BYTES, Gauge, "process_resident_memory_bytes",

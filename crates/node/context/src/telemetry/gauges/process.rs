@@ -20,6 +20,7 @@ impl GaugeSource for ProcessGauges {
     fn collect(&self, exposition: &mut Exposition) {
         let version = [("version", env!("CARGO_PKG_VERSION"))];
         exposition.sample(&families::BUILD_INFO, &version, 1_u64);
+        exposition.sample(&families::PARSER_PANICS, &[], protocol::panics::count());
         let mut sample = |family, value: Option<Number>| {
             if let Some(value) = value {
                 exposition.sample(family, &[], value);
