@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use protocol::panics::Panicked;
+
 use crate::{Format, Schema};
 
 /// The maximum number of incompatibilities reported per comparison.
@@ -124,6 +126,13 @@ impl Incompatibility {
             self.description
         );
         Self { description, ..self }
+    }
+}
+
+impl From<Panicked> for Incompatibility {
+    fn from(panicked: Panicked) -> Self {
+        let remedy = "register the schema with the compatibility level NONE";
+        Self::new("NOT_COMPARED", "/", panicked.to_string(), remedy)
     }
 }
 

@@ -1,10 +1,11 @@
 //! The data of a schema of any format: its validation, and its conversion to and from JSON.
 
-use prost_reflect::{FileDescriptor, MessageDescriptor};
+use prost_reflect::{DynamicMessage, FieldDescriptor, FileDescriptor, MessageDescriptor};
+use protocol::panics::contain;
 
 use crate::avro::{AvroSchema, Branches, Value};
 use crate::protobuf::data as protobuf;
-use crate::{DataError, Json, Model, Notation, Payload, Schema};
+use crate::{DataError, Json, JsonReferences, Model, Notation, Payload, Schema};
 
 impl Schema {
     /// The types of an Avro schema.
@@ -34,6 +35,34 @@ impl Schema {
         Ok(&schema.sources)
     }
 
+    /// The targets of the references in [`Self::json_documents`].
+    ///
+    /// # Errors
+    /// When it has another format.
+    pub fn json_references(&self) -> Result<JsonReferences<'_>, DataError> {
+        let Model::Json(schema) = &self.model else { return Err(self.is_not("JSON Schema")) };
+        JsonReferences::of(schema).map_err(DataError::new)
+    }
+
+    /// Whether a Protobuf field can be unset, instead of having its default value. Use this instead
+    /// of the descriptor's answer, because `prost-reflect` sees an edition as `proto2`.
+    pub fn has_presence(&self, field: &FieldDescriptor) -> bool {
+        matches!(&self.model, Model::Protobuf(schema) if schema.has_presence(field))
+    }
+
+    /// A decoded Protobuf message of this schema, as [`Self::to_json`] prints it.
+    ///
+    /// # Errors
+    /// When the JSON is too large, or the schema has another format.
+    pub fn message_to_json(
+        &self,
+        message: &DynamicMessage,
+        notation: Notation,
+    ) -> Result<String, DataError> {
+        let Model::Protobuf(schema) = &self.model else { return Err(self.is_not("Protobuf")) };
+        contain(|| protobuf::to_json(schema, message, notation))?
+    }
+
     /// The Protobuf message with these [indexes](Payload::message).
     ///
     /// # Errors
@@ -56,13 +85,13 @@ impl Schema {
     /// # Errors
     /// When it is not.
     pub fn validate(&self, payload: &Payload<'_>) -> Result<(), DataError> {
-        match &self.model {
+        contain(|| match &self.model {
             Model::Avro(schema) => schema.validate(payload.bytes),
             Model::Json(schema) => schema.validate(payload.bytes),
             Model::Protobuf(schema) => {
                 protobuf::check_required(&protobuf::decode(schema.file(), payload)?)
             }
-        }
+        })?
     }
 
     /// A payload as JSON on one line. The payload of a JSON schema is not validated.
@@ -70,7 +99,7 @@ impl Schema {
     /// # Errors
     /// When it cannot be decoded.
     pub fn to_json(&self, payload: &Payload<'_>, notation: Notation) -> Result<String, DataError> {
-        match &self.model {
+        contain(|| match &self.model {
             Model::Avro(schema) => {
                 let is_standard = notation == Notation::Standard;
                 let branches = if is_standard { Branches::All } else { Branches::Ambiguous };
@@ -79,8 +108,10 @@ impl Schema {
             Model::Json(_) => {
                 Ok(parse(str::from_utf8(payload.bytes).map_err(DataError::new)?)?.to_string())
             }
-            Model::Protobuf(schema) => protobuf::to_json(schema.file(), payload, notation),
-        }
+            Model::Protobuf(schema) => {
+                protobuf::to_json(schema, &protobuf::decode(schema.file(), payload)?, notation)
+            }
+        })?
     }
 
     /// Appends the payload for JSON in either notation.
@@ -93,14 +124,14 @@ impl Schema {
         text: &str,
         out: &mut Vec<u8>,
     ) -> Result<(), DataError> {
-        match &self.model {
+        contain(|| match &self.model {
             Model::Avro(schema) => schema.encode_json(&Value::of_json(&parse(text)?), out),
             Model::Json(schema) => {
                 let compact = parse(text)?.to_string();
                 schema.validate(compact.as_bytes()).map(|()| out.extend(compact.bytes()))
             }
-            Model::Protobuf(schema) => protobuf::encode_json(schema.file(), message, text, out),
-        }
+            Model::Protobuf(schema) => protobuf::encode_json(schema, message, text, out),
+        })?
     }
 
     fn is_not(&self, expected: &str) -> DataError {

@@ -2,6 +2,8 @@
 
 use std::fmt;
 
+use protocol::panics::Panicked;
+
 use crate::limits::LimitExceeded;
 
 /// A longer path is abbreviated.
@@ -48,5 +50,11 @@ impl fmt::Display for DataError {
 impl From<LimitExceeded> for DataError {
     fn from(limit: LimitExceeded) -> Self {
         Self::new(limit)
+    }
+}
+
+impl From<Panicked> for DataError {
+    fn from(panicked: Panicked) -> Self {
+        Self::new(panicked)
     }
 }

@@ -2,12 +2,13 @@
 //! canonical text that identifies a schema, and compatibility. Also their data: its framing in
 //! records, and its conversion to and from JSON.
 //!
-//! Not the job of this crate: subjects, versions and ids, and any I/O. It never fetches a `$ref`
-//! or opens an import.
+//! Not the job of this crate: storing subjects, versions and ids, and any I/O. It never fetches a
+//! `$ref` or opens an import.
 //!
 //! Invariants:
 //! - The canonical text of a schema parses to a schema with the same canonical text.
 //! - Time and stack are bounded for any input. What exceeds the limits is refused.
+//! - The panic of a third-party parser becomes an error of the schema or of the data.
 
 #![forbid(unsafe_code)]
 #![warn(missing_docs)]
@@ -21,15 +22,19 @@ mod json;
 mod json_schema;
 mod limits;
 mod protobuf;
+pub mod references;
 mod varint;
 
 use std::fmt;
+
+use protocol::panics::{Panicked, contain};
 
 pub use compatibility::{Incompatibility, Level};
 pub use data_error::DataError;
 pub use framing::{Frame, Payload, SchemaId};
 use json::Dialect;
 pub use json::Json;
+pub use json_schema::JsonReferences;
 pub use prost_reflect;
 pub use protobuf::{is_built_in as is_built_in_import, message_indexes};
 
@@ -42,7 +47,7 @@ pub enum Format {
     Avro,
     /// JSON Schema, drafts 4 to 2020-12.
     Json,
-    /// Protocol Buffers, `proto2` and `proto3`.
+    /// Protocol Buffers, `proto2`, `proto3` and editions.
     Protobuf,
 }
 
@@ -147,6 +152,12 @@ impl SchemaError {
     }
 }
 
+impl From<Panicked> for SchemaError {
+    fn from(panicked: Panicked) -> Self {
+        Self::new(panicked)
+    }
+}
+
 impl Schema {
     /// Parses a new schema. Each dependency must come after its own dependencies. A Protobuf schema
     /// may also be a file descriptor in base64.
@@ -179,12 +190,16 @@ impl Schema {
         if text.starts_with('\u{feff}') {
             return Err(SchemaError::new("the text starts with a byte-order mark; remove it"));
         }
-        let model = match format {
-            Format::Avro => Model::Avro(avro::parse(text, dependencies, validation)?),
-            Format::Json => Model::Json(json_schema::parse(text, dependencies, validation)?),
-            Format::Protobuf => Model::Protobuf(protobuf::parse(text, dependencies, validation)?),
-        };
-        Ok(Self { text: model.print(Order::AsWritten)?, model })
+        contain(|| {
+            let model = match format {
+                Format::Avro => Model::Avro(avro::parse(text, dependencies, validation)?),
+                Format::Json => Model::Json(json_schema::parse(text, dependencies, validation)?),
+                Format::Protobuf => {
+                    Model::Protobuf(protobuf::parse(text, dependencies, validation)?)
+                }
+            };
+            Ok(Self { text: model.print(Order::AsWritten)?, model })
+        })?
     }
 
     /// Its language.
@@ -206,7 +221,19 @@ impl Schema {
     /// # Errors
     /// When that text would be nested too deeply.
     pub fn normalized_text(&self) -> Result<String> {
-        self.model.print(Order::Sorted)
+        contain(|| self.model.print(Order::Sorted))?
+    }
+
+    /// A text that is equal for a schema and for the form in which another registry may store it.
+    /// Karapace sorts keys and fields, and turns a Protobuf map into a list of entries.
+    ///
+    /// # Errors
+    /// As [`Self::normalized_text`].
+    pub fn equivalence_key(&self) -> Result<String> {
+        match &self.model {
+            Model::Protobuf(schema) => contain(|| protobuf::equivalence_key(schema))?,
+            _ => self.normalized_text(),
+        }
     }
 
     /// The text in a `format` of the REST API: `serialized` gives a Protobuf file descriptor in
@@ -221,6 +248,7 @@ impl Schema {
 
     /// A Protobuf schema without references, with the field numbers of the `earlier` versions,
     /// which begin with the latest. Fields are matched by name, and new ones get unused numbers.
+    /// The messages of the latest version stay declared, since removing a message is incompatible.
     ///
     /// # Errors
     /// When it has another format or references.
@@ -229,12 +257,12 @@ impl Schema {
             return Err(SchemaError::new("only Protobuf has field numbers"));
         };
         let files = Vec::from_iter(earlier.iter().filter_map(|it| it.protobuf().ok()));
-        Self::parse(Format::Protobuf, &protobuf::renumber(schema, &files)?, &[])
+        Self::parse(Format::Protobuf, &contain(|| protobuf::renumber(schema, &files))??, &[])
     }
 
     /// The reasons why this schema cannot read all data of the `writer`; none if it can.
     pub fn incompatibilities_with(&self, writer: &Self) -> Vec<Incompatibility> {
-        let found = match (&self.model, &writer.model) {
+        let compare = || match (&self.model, &writer.model) {
             (Model::Avro(reader), Model::Avro(writer)) => avro::compare(reader, writer),
             (Model::Json(reader), Model::Json(writer)) => json_schema::compare(reader, writer),
             (Model::Protobuf(reader), Model::Protobuf(writer)) => {
@@ -242,6 +270,7 @@ impl Schema {
             }
             _ => Ok(vec![Incompatibility::of_formats(self.format(), writer.format())]),
         };
+        let found = contain(compare).unwrap_or_else(|panicked| Ok(vec![panicked.into()]));
         found.unwrap_or_else(|limit| vec![limit.into()])
     }
 }

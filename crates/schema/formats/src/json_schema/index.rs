@@ -35,6 +35,30 @@ pub(super) const BY_NAME: [&str; 6] =
     ["properties", "patternProperties", "definitions", "$defs", "dependencies", "dependentSchemas"];
 /// A dynamic reference is resolved like any other.
 pub(super) const REFERENCES: [&str; 3] = ["$ref", "$recursiveRef", "$dynamicRef"];
+/// The keywords that restrict a value without a subschema.
+const ASSERTIONS: [&str; 21] = [
+    "const",
+    "dependentRequired",
+    "enum",
+    "exclusiveMaximum",
+    "exclusiveMinimum",
+    "format",
+    "maxContains",
+    "maxItems",
+    "maxLength",
+    "maxProperties",
+    "maximum",
+    "minContains",
+    "minItems",
+    "minLength",
+    "minProperties",
+    "minimum",
+    "multipleOf",
+    "pattern",
+    "required",
+    "type",
+    "uniqueItems",
+];
 /// Each subschema with an id has a copy of its base.
 const URI_SIZE_MAX: usize = 2048;
 
@@ -170,7 +194,8 @@ impl<'a> Index<'a> {
         all
     }
 
-    /// Whether two subschemas are written alike, and so are the targets of their references.
+    /// Whether two subschemas are written alike except for their annotations, and so are the
+    /// targets of their references.
     pub(super) fn are_alike(
         &self,
         one: &'a Value,
@@ -180,20 +205,29 @@ impl<'a> Index<'a> {
         let (mut pending, mut seen) = (vec![(one, other)], HashSet::new());
         while let Some((one, other)) = pending.pop() {
             budget.spend(1)?;
+            let is_subschema = self.facts.contains_key(&key(one));
             match (one, other) {
-                (Value::Object(members), Value::Object(others))
-                    if members.keys().eq(others.keys()) =>
-                {
+                (Value::Object(members), Value::Object(others)) => {
+                    budget.spend(members.len() + others.len())?;
+                    let [members, others] = [one, other].map(|it| self.constraints(it));
                     let (targets, other_targets) = (self.targets_of(one), self.targets_of(other));
-                    if self.draft(one) != self.draft(other) || targets.len() != other_targets.len()
+                    if members.iter().map(|it| it.0).ne(others.iter().map(|it| it.0))
+                        || self.draft(one) != self.draft(other)
+                        || targets.len() != other_targets.len()
                     {
                         return Ok(false);
                     }
-                    budget.spend(members.len())?;
                     let targets = targets.iter().copied().zip(other_targets.iter().copied());
                     pending
                         .extend(targets.filter(|(one, other)| seen.insert((key(one), key(other)))));
-                    pending.extend(members.values().zip(others.values()));
+                    for ((name, one), (_, other)) in members.into_iter().zip(others) {
+                        // A constant is data, in which no member is an annotation.
+                        match ["const", "enum"].contains(&name.as_str()) && is_subschema {
+                            true if one != other => return Ok(false),
+                            true => {}
+                            false => pending.push((one, other)),
+                        }
+                    }
                 }
                 (Value::Array(elements), Value::Array(others))
                     if elements.len() == others.len() =>
@@ -209,11 +243,24 @@ impl<'a> Index<'a> {
         Ok(true)
     }
 
+    /// The members of an object, without the annotations and definitions of a subschema. A
+    /// definition matters only as the target of a reference.
+    fn constraints(&self, object: &'a Value) -> Vec<(&'a String, &'a Value)> {
+        let is_subschema = self.facts.contains_key(&key(object));
+        let is_constraint = |name: &str| {
+            let lists: [&[&str]; 4] = [&ASSERTIONS, &IN_PLACE, &OF_CONTENT, &REFERENCES];
+            lists.iter().any(|it| it.contains(&name)) && !["definitions", "$defs"].contains(&name)
+                || ["$dynamicAnchor", "$recursiveAnchor"].contains(&name)
+        };
+        let members = object.as_object().into_iter().flatten();
+        members.filter(|(name, _)| !is_subschema || is_constraint(name)).collect()
+    }
+
     fn targets(&self, schema: &Value) -> impl Iterator<Item = &'a Value> {
         self.targets_of(schema).iter().copied()
     }
 
-    fn targets_of(&self, schema: &Value) -> &[&'a Value] {
+    pub(super) fn targets_of(&self, schema: &Value) -> &[&'a Value] {
         self.facts.get(&key(schema)).map_or(&[], |facts| &facts.targets)
     }
 

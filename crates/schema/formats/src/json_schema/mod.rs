@@ -10,6 +10,7 @@ mod emptiness;
 mod inclusion;
 mod index;
 mod objects;
+mod references;
 mod scalars;
 mod steps;
 mod validation;
@@ -25,6 +26,7 @@ use crate::json::Json;
 use crate::limits::LimitExceeded;
 use crate::{DataError, Dependency, Incompatibility, Order, Result, SchemaError, Validation};
 use index::Index;
+pub use references::JsonReferences;
 
 #[derive(Debug)]
 pub(crate) struct JsonSchema {

@@ -100,6 +100,10 @@ const CONFLUENT_FILES: [(&str, &str); 4] = [
 ];
 
 pub(super) fn source(name: &str) -> Option<String> {
+    // The features of a programming language are not interpreted, so their files declare nothing.
+    if name.starts_with("google/protobuf/") && name.ends_with("_features.proto") {
+        return Some(String::new());
+    }
     let find = |files: &[(&str, &'static str)], folder| {
         let stem = name.strip_prefix(folder)?.strip_suffix(".proto")?;
         files.iter().find(|(it, _)| *it == stem).map(|(_, declarations)| *declarations)

@@ -85,6 +85,14 @@ impl Checker {
     fn check_field(&mut self, read: &FieldDescriptor, written: &FieldDescriptor) {
         let is_repeated = |field: &FieldDescriptor| field.cardinality() == Cardinality::Repeated;
         let kind = match (read.kind(), written.kind()) {
+            // A map is encoded as a list of its entries, and Karapace stores it as that list.
+            (Kind::Message(one), Kind::Message(other))
+                if (read.is_map() && written.is_list() || read.is_list() && written.is_map())
+                    && read.is_group() == written.is_group()
+                    && one.full_name() == other.full_name() =>
+            {
+                return self.add(one, other);
+            }
             _ if (read.is_map(), read.is_group()) != (written.is_map(), written.is_group()) => {
                 "FIELD_KIND_CHANGED"
             }

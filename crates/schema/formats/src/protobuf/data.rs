@@ -7,6 +7,7 @@ use prost_reflect::{
     DynamicMessage, FileDescriptor, MessageDescriptor, ReflectMessage, SerializeOptions, Value,
 };
 
+use super::ProtobufSchema;
 use crate::{DataError, Notation, Payload};
 
 /// Two bytes can stand for a message with any number of default values.
@@ -74,28 +75,42 @@ pub(crate) fn check_required(message: &DynamicMessage) -> Result<(), DataError> 
 }
 
 pub(crate) fn to_json(
-    file: &FileDescriptor,
-    payload: &Payload<'_>,
+    schema: &ProtobufSchema,
+    message: &DynamicMessage,
     notation: Notation,
 ) -> Result<String, DataError> {
     let options = SerializeOptions::new()
         .skip_default_fields(false)
         .use_proto_field_name(notation == Notation::Plain);
-    let mut serializer = serde_json::Serializer::new(Text(Vec::new()));
-    let message = decode(file, payload)?;
-    message.serialize_with_options(&mut serializer, &options).map_err(DataError::new)?;
-    String::from_utf8(serializer.into_inner().0).map_err(DataError::new)
+    let print = |message: &DynamicMessage| {
+        let mut serializer = serde_json::Serializer::new(Text(Vec::new()));
+        message.serialize_with_options(&mut serializer, &options).map_err(DataError::new)?;
+        String::from_utf8(serializer.into_inner().0).map_err(DataError::new)
+    };
+    print(message).or_else(|error| {
+        let (descriptor, bytes) = (message.descriptor(), message.encode_to_vec());
+        let print_as = |plain| print(&DynamicMessage::decode(plain, &bytes[..]).ok()?).ok();
+        schema.plain_types.of(&descriptor).find_map(print_as).ok_or(error)
+    })
 }
 
 pub(crate) fn encode_json(
-    file: &FileDescriptor,
+    schema: &ProtobufSchema,
     indexes: &[usize],
     text: &str,
     out: &mut Vec<u8>,
 ) -> Result<(), DataError> {
-    let mut deserializer = serde_json::Deserializer::from_str(text);
-    let read = DynamicMessage::deserialize(message(file, indexes)?, &mut deserializer);
-    let message = read.and_then(|it| deserializer.end().map(|()| it)).map_err(DataError::new)?;
+    let parse = |descriptor| {
+        let mut deserializer = serde_json::Deserializer::from_str(text);
+        let message = DynamicMessage::deserialize(descriptor, &mut deserializer)?;
+        deserializer.end().map(|()| message)
+    };
+    let descriptor = message(&schema.file, indexes)?;
+    let message = parse(descriptor.clone())
+        .or_else(|error| {
+            schema.plain_types.of(&descriptor).find_map(|it| parse(it).ok()).ok_or(error)
+        })
+        .map_err(DataError::new)?;
     check_required(&message)?;
     message.encode(out).map_err(DataError::new)
 }

@@ -1,41 +1,43 @@
-//! Other registries accept custom options that no import defines. Such a file is compiled without
-//! them, which leaves everything that a comparison needs.
+//! Removes options that the compiler cannot interpret from a parsed file. That leaves everything
+//! that a comparison or a record needs.
 
 use prost_reflect::prost_types::{
     DescriptorProto, EnumDescriptorProto, FileDescriptorProto, UninterpretedOption,
 };
 use protox::file::File;
 
-/// Removes the custom options of declarations. Each kind has its own type of options.
-macro_rules! strip {
-    ($declarations:expr) => {
+type Filter<'a> = &'a dyn Fn(&UninterpretedOption) -> bool;
+
+/// Filters the options of declarations. Each kind has its own type of options.
+macro_rules! retain {
+    ($is_kept:expr, $declarations:expr) => {
         for options in $declarations.into_iter().filter_map(|it| it.options.as_mut()) {
-            options.uninterpreted_option.retain(is_standard);
+            options.uninterpreted_option.retain($is_kept);
         }
     };
 }
 
-pub(super) fn without_custom_options(file: File) -> File {
+pub(super) fn retain_options(file: File, is_kept: Filter<'_>) -> File {
     let mut file = FileDescriptorProto::from(file);
-    strip!([&mut file]);
-    strip!(&mut file.extension);
-    strip!(&mut file.service);
-    strip!(file.service.iter_mut().flat_map(|service| &mut service.method));
-    strip_types(&mut file.message_type, &mut file.enum_type);
+    retain!(is_kept, [&mut file]);
+    retain!(is_kept, &mut file.extension);
+    retain!(is_kept, &mut file.service);
+    retain!(is_kept, file.service.iter_mut().flat_map(|service| &mut service.method));
+    retain_in_types(&mut file.message_type, &mut file.enum_type, is_kept);
     file.into()
 }
 
-fn strip_types(messages: &mut [DescriptorProto], enums: &mut [EnumDescriptorProto]) {
-    strip!(&mut *enums);
-    strip!(enums.iter_mut().flat_map(|it| &mut it.value));
-    strip!(&mut *messages);
+fn retain_in_types(
+    messages: &mut [DescriptorProto],
+    enums: &mut [EnumDescriptorProto],
+    is_kept: Filter<'_>,
+) {
+    retain!(is_kept, &mut *enums);
+    retain!(is_kept, enums.iter_mut().flat_map(|it| &mut it.value));
+    retain!(is_kept, &mut *messages);
     for message in messages {
-        strip!(message.field.iter_mut().chain(&mut message.extension));
-        strip!(&mut message.oneof_decl);
-        strip_types(&mut message.nested_type, &mut message.enum_type);
+        retain!(is_kept, message.field.iter_mut().chain(&mut message.extension));
+        retain!(is_kept, &mut message.oneof_decl);
+        retain_in_types(&mut message.nested_type, &mut message.enum_type, is_kept);
     }
-}
-
-fn is_standard(option: &UninterpretedOption) -> bool {
-    !option.name.iter().any(|part| part.is_extension)
 }

@@ -4,23 +4,35 @@
 mod built_in;
 mod compatibility;
 pub(crate) mod data;
+mod descriptors;
+mod editions;
+mod equivalence;
+mod features;
 mod lenient;
 mod nesting;
 mod numbering;
 mod options;
+mod plain_types;
 mod print;
+mod source;
+mod tokens;
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage};
+use prost_reflect::prost::Message;
+use prost_reflect::{DescriptorPool, DynamicMessage, FieldDescriptor, FileDescriptor};
 use protox::Compiler;
 use protox::file::{File, FileResolver, GoogleFileResolver};
 
 use crate::{Dependency, Order, Result, SchemaError, Validation};
+use features::Features;
+use plain_types::PlainTypes;
+use source::{Dialect, Source};
 
 pub(crate) use compatibility::compare;
 pub use data::message_indexes;
+pub(crate) use equivalence::equivalence_key;
 pub(crate) use numbering::renumber;
 pub(crate) use print::print;
 
@@ -29,42 +41,50 @@ const FILE_NAME: &str = "default";
 
 #[derive(Debug)]
 pub(crate) struct ProtobufSchema {
+    /// The file as data and comparisons need it, with its features applied.
     file: FileDescriptor,
+    /// The file as its text declares it.
+    declared: FileDescriptor,
+    dialect: Dialect,
+    /// The full names of the fields that `file` gives a presence, although they have none.
+    implicit: HashSet<String>,
     /// Its `FileDescriptorProto`, with custom options and without source locations.
     encoded: Vec<u8>,
-    /// The text as it was given, if the descriptor lacks its custom options.
+    /// The text as it was given, if the descriptor lacks some of its options.
     source: Option<String>,
+    plain_types: PlainTypes,
 }
 
 /// The files that a schema may import, besides the built-in ones.
-struct Files(HashMap<String, File>);
+#[derive(Clone, Default)]
+struct Files(HashMap<String, Source>);
 
 pub(crate) fn parse(
     text: &str,
     dependencies: &[Dependency<'_>],
     validation: Validation,
 ) -> Result<ProtobufSchema> {
-    let mut files = HashMap::new();
+    let mut files = Files::default();
     for dependency in dependencies {
-        let file = read_text(dependency.name, dependency.text);
-        files.insert(dependency.name.into(), file.map_err(|it| it.in_dependency(dependency))?);
+        let file = Source::of_text(dependency.name, dependency.text);
+        files.0.insert(dependency.name.into(), file.map_err(|it| it.in_dependency(dependency))?);
     }
     let Some(descriptor) = BASE64_STANDARD.decode(text.trim()).ok().filter(|it| !it.is_empty())
     else {
-        let file = read_text(FILE_NAME, text)?;
-        return match compile(file.clone(), files.clone()) {
+        let own = Source::of_text(FILE_NAME, text)?;
+        return match compile(own.clone(), text, files.clone()) {
             Err(_) if validation == Validation::Lenient => {
                 let files =
-                    files.into_iter().map(|(name, it)| (name, lenient::without_custom_options(it)));
-                let schema = compile(lenient::without_custom_options(file), files.collect())?;
-                Ok(ProtobufSchema { source: Some(text.to_owned()), ..schema })
+                    files.0.into_iter().map(|(name, it)| (name, it.without_custom_options()));
+                compile(own.without_custom_options(), text, Files(files.collect()))
             }
             compiled => compiled,
         };
     };
     // Only the text is validated completely, so a descriptor takes the way through it.
-    let unchecked = compile(read_descriptor(descriptor)?, files.clone())?;
-    compile(read_text(FILE_NAME, &print(&unchecked, Order::AsWritten)?)?, files)
+    let unchecked = compile(Source::of_descriptor(&descriptor)?, text, files.clone())?;
+    let text = print(&unchecked, Order::AsWritten)?;
+    compile(Source::of_text(FILE_NAME, &text)?, &text, files)
 }
 
 /// Whether a Protobuf import needs no reference.
@@ -81,46 +101,50 @@ impl ProtobufSchema {
         BASE64_STANDARD.encode(&self.encoded)
     }
 
+    pub(crate) fn has_presence(&self, field: &FieldDescriptor) -> bool {
+        field.supports_presence() && !self.implicit.contains(field.full_name())
+    }
+
     /// Its `FileDescriptorProto`, in which custom options are unknown fields.
     fn decode(&self) -> Result<DynamicMessage> {
-        let descriptor = self.file.file_descriptor_proto().descriptor();
-        DynamicMessage::decode(descriptor, &self.encoded[..]).map_err(SchemaError::new)
+        descriptors::decode(&self.encoded)
     }
 }
 
 impl FileResolver for Files {
     fn open_file(&self, name: &str) -> Result<File, protox::Error> {
         match (self.0.get(name), built_in::source(name)) {
-            (Some(file), _) => Ok(file.clone()),
-            (None, Some(source)) => File::from_source(name, &source),
+            (Some(source), _) => Ok(source.file.clone()),
+            (None, Some(text)) => File::from_source(name, &text),
             (None, None) => GoogleFileResolver::new().open_file(name),
         }
     }
 }
 
-fn read_text(name: &str, text: &str) -> Result<File> {
-    nesting::check(text)?;
-    File::from_source(name, text).map_err(describe)
-}
-
-fn read_descriptor(mut encoded: Vec<u8>) -> Result<File> {
-    // The last value of a field wins, and the name is field 1.
-    encoded.extend([0x0a, FILE_NAME.len() as u8]);
-    encoded.extend(FILE_NAME.as_bytes());
-    File::decode_file_descriptor_proto(&encoded[..])
-        .map_err(|error| SchemaError::new(format!("the base64 is not a file descriptor: {error}")))
-}
-
-fn compile(file: File, mut files: HashMap<String, File>) -> Result<ProtobufSchema> {
-    files.insert(FILE_NAME.to_owned(), file);
-    let mut compiler = Compiler::with_file_resolver(Files(files));
+fn compile(own: Source, text: &str, mut files: Files) -> Result<ProtobufSchema> {
+    let (dialect, source) = (own.dialect, (!own.is_complete).then(|| text.to_owned()));
+    files.0.insert(FILE_NAME.to_owned(), own);
+    let lowered = files.0.iter().filter(|(_, it)| it.is_lowered());
+    let lowered = HashMap::from_iter(lowered.map(|(name, it)| (name.clone(), it.dialect)));
+    let mut compiler = Compiler::with_file_resolver(files);
     compiler.open_file(FILE_NAME).map_err(describe)?;
-    let file = compiler.descriptor_pool().get_file_by_name(FILE_NAME);
-    let file = file.ok_or_else(|| SchemaError::new("the file has no name"))?;
-    // The set has one file, after a tag and a length.
-    let set = compiler.encode_file_descriptor_set();
-    let length_size = set.iter().skip(1).take_while(|byte| **byte >= 0x80).count() + 1;
-    Ok(ProtobufSchema { file, encoded: set[1 + length_size..].to_vec(), source: None })
+    let own_file = |pool: &DescriptorPool| {
+        pool.get_file_by_name(FILE_NAME).ok_or_else(|| SchemaError::new("the file has no name"))
+    };
+    let pool = compiler.descriptor_pool();
+    let (declared, features) = (own_file(&pool)?, Features::of(&pool, &lowered)?);
+    let mut descriptor = descriptors::decode(&declared.encode_to_vec())?;
+    descriptor.clear_field_by_name("source_code_info");
+    dialect.declare(&mut descriptor);
+    Ok(ProtobufSchema {
+        file: own_file(&features.apply(pool)?)?,
+        declared,
+        dialect,
+        implicit: features.implicit,
+        encoded: descriptor.encode_to_vec(),
+        source,
+        plain_types: PlainTypes::default(),
+    })
 }
 
 /// The debug form has the line and the column.

@@ -1,4 +1,5 @@
-//! Gives the fields of a generated schema the numbers that they had in earlier versions.
+//! Gives the fields of a generated schema the numbers that they had in earlier versions, and keeps
+//! the messages of the latest version declared.
 //!
 //! Invariant: a new field gets a number that no earlier version of its message has used.
 
@@ -8,8 +9,8 @@ use base64::prelude::{BASE64_STANDARD, Engine};
 use prost_reflect::prost::Message;
 use prost_reflect::{DynamicMessage, FileDescriptor, MessageDescriptor, Value};
 
-use super::ProtobufSchema;
-use crate::{Result, SchemaError};
+use super::{ProtobufSchema, descriptors};
+use crate::Result;
 
 /// The renumbered file descriptor in base64. `earlier` begins with the latest version.
 pub(crate) fn renumber(schema: &ProtobufSchema, earlier: &[&FileDescriptor]) -> Result<String> {
@@ -22,10 +23,11 @@ pub(crate) fn renumber(schema: &ProtobufSchema, earlier: &[&FileDescriptor]) -> 
                 highest = field.number().max(highest + 1);
                 highest
             });
-            let declaration = declaration_at(&mut file, field.path());
-            let declaration = declaration.ok_or_else(|| SchemaError::new("a field is missing"))?;
-            declaration.set_field_by_name("number", Value::I32(number.cast_signed()));
+            descriptors::set(&mut file, field.path(), "number", Value::I32(number.cast_signed()))?;
         }
+    }
+    if let Some(latest) = earlier.first() {
+        keep_messages(&mut file, &schema.file, latest)?;
     }
     Ok(BASE64_STANDARD.encode(file.encode_to_vec()))
 }
@@ -45,13 +47,31 @@ fn known_numbers(
     (numbers, used.last().copied().unwrap_or_default())
 }
 
-/// `path` has pairs of a field number and an index.
-fn declaration_at<'a>(
-    file: &'a mut DynamicMessage,
-    path: &[i32],
-) -> Option<&'a mut DynamicMessage> {
-    path.chunks_exact(2).try_fold(file, |message, step| {
-        let list = message.get_field_by_number_mut(step[0].unsigned_abs())?.as_list_mut()?;
-        list.get_mut(step[1].unsigned_abs() as usize)?.as_message_mut()
-    })
+/// Appends the nested messages that only `latest` has, with the imports that they may need. A table
+/// loses such a message with its last column of that type.
+fn keep_messages(
+    descriptor: &mut DynamicMessage,
+    own: &FileDescriptor,
+    latest: &FileDescriptor,
+) -> Result<()> {
+    let find = |it: &MessageDescriptor| own.parent_pool().get_message_by_name(it.full_name());
+    let mut stored = descriptors::decode(&latest.encode_to_vec())?;
+    let mut is_extended = false;
+    for message in latest.parent_pool().all_messages().filter(|it| it.parent_file() == *latest) {
+        let is_dropped = !message.is_map_entry() && find(&message).is_none();
+        let parent = message.parent_message().as_ref().and_then(find);
+        if let Some(parent) = parent.filter(|it| is_dropped && it.parent_file() == *own) {
+            let kept = Value::Message(descriptors::at(&mut stored, message.path())?.clone());
+            descriptors::list(descriptors::at(descriptor, parent.path())?, "nested_type")?
+                .push(kept);
+            is_extended = true;
+        }
+    }
+    if is_extended {
+        let imports = [own, latest].into_iter().flat_map(FileDescriptor::dependencies);
+        let imports = imports.map(|it| it.name().to_owned()).filter(|it| super::is_built_in(it));
+        let imports = BTreeSet::from_iter(imports).into_iter().map(Value::String);
+        *descriptors::list(descriptor, "dependency")? = imports.collect();
+    }
+    Ok(())
 }

@@ -19,7 +19,7 @@ pub(super) struct Options<'a> {
 
 impl<'a> Options<'a> {
     pub(super) fn of(schema: &'a ProtobufSchema) -> Result<Self> {
-        Ok(Self { file: schema.decode()?, pool: schema.file.parent_pool() })
+        Ok(Self { file: schema.decode()?, pool: schema.declared.parent_pool() })
     }
 
     /// The `NAME = VALUE` of each option at this path of field numbers and indexes.
@@ -63,8 +63,11 @@ pub(super) fn quoted(bytes: &[u8]) -> String {
 
 /// The names and values of a message, with one entry for each element of a list or map.
 fn entries(message: &DynamicMessage, [open, close]: [&str; 2]) -> Result<Vec<(String, String)>> {
-    if let Some(unknown) = message.unknown_fields().next() {
-        let (number, descriptor) = (unknown.number(), message.descriptor());
+    // An unknown feature affects only generated code.
+    let descriptor = message.descriptor();
+    let is_feature_set = descriptor.full_name() == "google.protobuf.FeatureSet";
+    if let Some(unknown) = message.unknown_fields().next().filter(|_| !is_feature_set) {
+        let number = unknown.number();
         return Err(SchemaError::new(format!(
             "no import defines field {number} of {}",
             descriptor.name()

@@ -10,12 +10,13 @@ use prost_reflect::prost_types::FieldDescriptorProto;
 use prost_reflect::prost_types::field_descriptor_proto::{Label, Type};
 use prost_reflect::{
     EnumDescriptor, ExtensionDescriptor, FieldDescriptor, Kind, MessageDescriptor,
-    ServiceDescriptor, Syntax,
+    ServiceDescriptor,
 };
 
 use super::ProtobufSchema;
 use super::nesting::LEVEL_COUNT_MAX;
 use super::options::{Options, quoted};
+use super::source::Dialect;
 use crate::{Order, Result, SchemaError};
 
 /// The field `extension_range` of `DescriptorProto`.
@@ -26,7 +27,7 @@ struct Printer<'a> {
     depth: usize,
     options: Options<'a>,
     order: Order,
-    is_proto3: bool,
+    dialect: Dialect,
     /// The messages that are declared, in whatever form.
     printed: HashSet<String>,
 }
@@ -50,11 +51,14 @@ pub(crate) fn print(schema: &ProtobufSchema, order: Order) -> Result<String> {
     if let Some(source) = &schema.source {
         return Ok(source.clone());
     }
-    let (file, options) = (&schema.file, Options::of(schema)?);
-    let is_proto3 = file.syntax() == Syntax::Proto3;
+    let (file, options, dialect) = (&schema.declared, Options::of(schema)?, schema.dialect);
     let (text, printed) = (String::new(), HashSet::new());
-    let mut printer = Printer { text, depth: 0, options, order, is_proto3, printed };
-    printer.line(if is_proto3 { "syntax = \"proto3\";" } else { "syntax = \"proto2\";" });
+    let mut printer = Printer { text, depth: 0, options, order, dialect, printed };
+    printer.line(&match dialect {
+        Dialect::Proto2 => "syntax = \"proto2\";".to_owned(),
+        Dialect::Proto3 => "syntax = \"proto3\";".to_owned(),
+        Dialect::Edition(name, _) => format!("edition = \"{name}\";"),
+    });
     if !file.package_name().is_empty() {
         printer.line(&format!("package {};", file.package_name()));
     }
@@ -70,7 +74,7 @@ pub(crate) fn print(schema: &ProtobufSchema, order: Order) -> Result<String> {
 }
 
 fn imports(schema: &ProtobufSchema, order: Order) -> Vec<String> {
-    let file = schema.file.file_descriptor_proto();
+    let file = schema.declared.file_descriptor_proto();
     let mut imports = Vec::from_iter(file.dependency.iter().zip(0..));
     if order == Order::Sorted {
         imports.sort_unstable();
@@ -186,7 +190,7 @@ impl Printer<'_> {
             Label::Repeated => "repeated ",
             Label::Required => "required ",
             Label::Optional if proto.proto3_optional() => "optional ",
-            Label::Optional if self.is_proto3 || proto.oneof_index.is_some() => "",
+            Label::Optional if self.dialect != Dialect::Proto2 || proto.oneof_index.is_some() => "",
             Label::Optional => "optional ",
         };
         let options = bracketed(&[pseudo_options(proto), self.options.at(&field.path)?].concat());
@@ -262,7 +266,9 @@ impl Printer<'_> {
             names.sort_unstable();
         }
         let numbers = ranges.into_iter().map(|(first, last)| number_range(first, last));
-        for item in numbers.chain(names.iter().map(|name| quoted(name.as_bytes()))) {
+        let is_edition = matches!(self.dialect, Dialect::Edition(..));
+        let print = |name: &String| if is_edition { name.clone() } else { quoted(name.as_bytes()) };
+        for item in numbers.chain(names.iter().map(print)) {
             self.line(&format!("reserved {item};"));
         }
     }
@@ -341,18 +347,22 @@ fn pseudo_options(field: &FieldDescriptorProto) -> Vec<String> {
         Type::Bytes => format!("default = \"{value}\""),
         _ => format!("default = {}", if value == "NaN" { "nan" } else { value }),
     });
-    let mut parts = field.name().split('_');
-    let mut camel_case = parts.next().unwrap_or_default().to_owned();
-    for part in parts {
-        let mut letters = part.chars();
-        camel_case
-            .extend(letters.next().map(|it| it.to_ascii_uppercase()).into_iter().chain(letters));
-    }
-    let json_name = field.json_name.as_ref().filter(|name| **name != camel_case);
+    let json_name = field.json_name.as_ref().filter(|name| **name != camel_case(field.name()));
     default
         .into_iter()
         .chain(json_name.map(|it| format!("json_name = {}", quoted(it.as_bytes()))))
         .collect()
+}
+
+/// The JSON name of a field that declares none.
+pub(super) fn camel_case(name: &str) -> String {
+    let mut parts = name.split('_');
+    let mut text = parts.next().unwrap_or_default().to_owned();
+    for part in parts {
+        let mut letters = part.chars();
+        text.extend(letters.next().map(|it| it.to_ascii_uppercase()).into_iter().chain(letters));
+    }
+    text
 }
 
 fn bracketed(options: &[String]) -> String {
