@@ -51,6 +51,8 @@ pub(crate) struct Decoders {
     key_decoder: Decoder,
     value_decoder: Decoder,
     #[serde(skip)]
+    topic: String,
+    #[serde(skip)]
     log: Option<CoordinatorLog>,
     #[serde(skip)]
     schemas: Option<Arc<SchemaDecoder>>,
@@ -88,7 +90,7 @@ impl Decoders {
         self.schemas.as_ref()?.failure()
     }
 
-    /// Adds the format of the topic, if a coordinator writes it.
+    /// Adds the topic, and its format if a coordinator writes it.
     pub(crate) fn for_topic(self, topic: &str) -> Self {
         let log = match topic {
             "__consumer_offsets" => Some(CoordinatorLog::Group),
@@ -96,7 +98,7 @@ impl Decoders {
             "__share_group_state" => Some(CoordinatorLog::Share),
             _ => None,
         };
-        Self { log, ..self }
+        Self { topic: topic.to_owned(), log, ..self }
     }
 
     pub(super) fn key<'a>(&self, record: &RecordView<'a>) -> Reading<'a> {
@@ -133,7 +135,8 @@ impl Decoders {
             Decoder::Auto => self.log.is_none() && (header.is_some() || is_likely()),
             decoder => decoder == Decoder::Schema,
         };
-        let (label, text) = has_id.then(|| schemas.decode(bytes, header))??;
+        let (label, text) =
+            has_id.then(|| schemas.decode((&self.topic, part), bytes, header))??;
         Some(labelled(label, text))
     }
 }

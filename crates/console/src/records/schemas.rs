@@ -36,12 +36,22 @@ impl SchemaDecoder {
 
     /// The label and the JSON; none if there is no such schema, or the data does not match it.
     /// Blocks while it fetches a schema.
-    pub(super) fn decode(&self, bytes: &[u8], header: Option<&[u8]>) -> Option<(String, String)> {
+    pub(super) fn decode(
+        &self,
+        place: (&str, Part),
+        bytes: &[u8],
+        header: Option<&[u8]>,
+    ) -> Option<(String, String)> {
         let (id, mut misses) = (Frame::parse(bytes, header).ok()?.id, lock(&self.misses));
-        let cached = || self.registry.schema(id, None);
+        let open = || self.registry.open_in(place, bytes, header);
+        // Only the look-up can find an id unknown; any other error is that of the payload.
+        let cached = || match open() {
+            Err(error) if error.kind() == ErrorKind::Unresolved => Err(error),
+            _ => Ok(()),
+        };
         if misses.failure.is_none() && !misses.unknown.contains(&id) {
             match self.registry.blocking(cached) {
-                Ok(_) => {}
+                Ok(()) => {}
                 Err(error) if error.kind() != ErrorKind::Data => misses.failure = Some(error),
                 Err(_) if misses.unknown.len() < UNKNOWN_ID_COUNT_MAX => {
                     _ = misses.unknown.insert(id)
@@ -52,8 +62,7 @@ impl SchemaDecoder {
                 }
             }
         }
-        let opened = self.registry.open(bytes, header).ok()?;
-        Some((format!("schema {id}"), opened.to_json(Notation::Plain).ok()?))
+        Some((format!("schema {id}"), open().ok()?.to_json(Notation::Plain).ok()?))
     }
 
     pub(super) fn failure(&self) -> Option<Error> {

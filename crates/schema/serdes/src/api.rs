@@ -1,8 +1,9 @@
 //! The operations of the REST API that serdes need. Nothing is cached here.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::{BTreeSet, HashMap};
 
 use rest::path_segment;
+use schema_formats::references::{self, Fault, Link, Place, split_subject};
 use schema_formats::{Dependency, Format, Schema, SchemaId};
 use serde_json::{Value, json};
 
@@ -13,6 +14,8 @@ use crate::mock::Mock;
 
 /// The direct and transitive references of a schema.
 const DEPENDENCY_COUNT_MAX: usize = 1000;
+/// Stands for the context of the registry's URL, whose subjects need no prefix.
+pub(crate) const OWN_CONTEXT: &str = "";
 
 pub(crate) enum Api {
     Http(Http),
@@ -30,10 +33,32 @@ impl Api {
         }
     }
 
-    pub(crate) async fn by_id(&self, id: SchemaId) -> Result<Described> {
+    /// Each context counts its ids from 1, so `subject` tells the registry which context is meant.
+    pub(crate) async fn by_id(&self, id: SchemaId, subject: Option<&str>) -> Result<Described> {
         let kind = if matches!(id, SchemaId::Guid(_)) { "guids" } else { "ids" };
-        let found = self.send(&format!("/schemas/{kind}/{id}"), None).await?;
-        found.map(Described).ok_or_else(|| unknown(id))
+        let mut described = self.find(&format!("/schemas/{kind}/{id}"), subject).await?;
+        let described = described.as_mut().ok_or_else(|| unknown(id))?;
+        // References are relative to the schema's context, which only its subjects reveal.
+        if described["references"].as_array().is_some_and(|it| !it.is_empty()) {
+            described["subject"] = {
+                let hint = subject.unwrap_or_default();
+                self.subjects_of(id, Some(hint)).await?.pop().into()
+            };
+        }
+        Ok(Described(described.take()))
+    }
+
+    /// Sends a request by id. A registry may refuse a subject that lacks the id, so repeat the
+    /// request without the subject.
+    async fn find(&self, path: &str, subject: Option<&str>) -> Result<Option<Value>> {
+        if let Some(subject) = subject.filter(|it| !it.is_empty()) {
+            let separator = if path.contains('?') { '&' } else { '?' };
+            let path = format!("{path}{separator}subject={}", path_segment(subject));
+            if let Some(found) = self.send(&path, None).await? {
+                return Ok(Some(found));
+            }
+        }
+        self.send(path, None).await
     }
 
     /// `version` is a number or `latest`.
@@ -58,19 +83,30 @@ impl Api {
         Ok(versions)
     }
 
-    /// The subjects that have a schema.
-    pub(crate) async fn subjects_of(&self, id: SchemaId) -> Result<Vec<String>> {
-        let mut numbers = vec![id.to_string()];
+    /// The subjects that have a schema, with their contexts. `hint` is as in [`Self::by_id`]. With
+    /// a hint, the list includes soft-deleted versions, whose records may still exist.
+    pub(crate) async fn subjects_of(
+        &self,
+        id: SchemaId,
+        hint: Option<&str>,
+    ) -> Result<Vec<String>> {
+        let mut numbers = vec![(id.to_string(), hint.map(str::to_owned))];
         if matches!(id, SchemaId::Guid(_)) {
             // An import can give a schema several ids.
             let ids = self.send(&format!("/schemas/guids/{id}/ids"), None).await?;
             let ids = ids.ok_or_else(|| unknown(id))?;
-            let ids = ids.as_array().ok_or_else(|| malformed("id"))?;
-            numbers = ids.iter().filter_map(|it| Some(it["id"].as_u64()?.to_string())).collect();
+            let number = |it: &Value| {
+                let context = it["context"].as_str().map(|context| format!(":{context}:"));
+                Some((it["id"].as_u64()?.to_string(), context))
+            };
+            numbers =
+                ids.as_array().ok_or_else(|| malformed("id"))?.iter().filter_map(number).collect();
         }
+        let query = if hint.is_some() { "?deleted=true" } else { "" };
         let mut all = Vec::new();
-        for number in numbers {
-            let subjects = self.send(&format!("/schemas/ids/{number}/subjects"), None).await?;
+        for (number, subject) in numbers {
+            let path = format!("/schemas/ids/{number}/subjects{query}");
+            let subjects = self.find(&path, subject.as_deref()).await?;
             let subjects = subjects.map(serde_json::from_value::<Vec<String>>).transpose();
             all.extend(subjects.map_err(|_| malformed("subject"))?.unwrap_or_default());
         }
@@ -105,6 +141,11 @@ impl Api {
         let path = |end| format!("/subjects/{}{end}?normalize={normalizes}", path_segment(subject));
         let mut found = self.send(&path(""), Some(&body)).await?;
         if found.is_none() && may_register {
+            // Only a subject that was inherited from another registry may need an invalid schema.
+            if let Some(fault) = definition.fault() {
+                let latest = format!("/subjects/{}/versions/latest", path_segment(subject));
+                self.send(&latest, None).await?.ok_or_else(|| fault.clone())?;
+            }
             let registered = self.send(&path("/versions"), Some(&body)).await?;
             // The response to a registration may have only the id.
             found = self.send(&path(""), Some(&body)).await?.or(registered);
@@ -122,36 +163,40 @@ impl Api {
         let format =
             described.0["schemaType"].as_str().map_or(Some(Format::Avro), Format::from_name);
         let format = format.ok_or_else(|| Error::refused("the schema has an unknown format"))?;
-        let schema = self.parse(&references, |it| Schema::parse_stored(format, text, it)).await?;
+        let subject = described.0["subject"].as_str().unwrap_or_default();
+        let parse = |it: &[Dependency<'_>]| Schema::parse_stored(format, text, it);
+        let schema = self.parse(split_subject(subject, OWN_CONTEXT).0, &references, parse).await?;
         let schema =
             schema.map_err(|it| Error::refused(format!("parse a registered schema: {it}")))?;
         Ok(Definition::new(schema, references))
     }
 
-    /// Calls `parse` with all dependencies, each after its own.
+    /// Calls `parse` with the dependencies of a schema in `context`, each after its own.
     pub(crate) async fn parse<T>(
         &self,
+        context: &str,
         references: &[Reference],
         parse: impl FnOnce(&[Dependency<'_>]) -> T,
     ) -> Result<T> {
-        let (mut ordered, mut seen) = (Vec::new(), HashSet::new());
-        // A reference returns with its text once its own references are on the stack.
-        let mut stack = Vec::from_iter(references.iter().rev().map(|it| (it.clone(), None)));
-        while let Some((reference, text)) = stack.pop() {
-            if let Some(text) = text {
-                ordered.push((reference.name, text));
-            } else if let Target::Version(subject, version) = &reference.target
-                && seen.insert(reference.name.clone())
-            {
-                if seen.len() > DEPENDENCY_COUNT_MAX {
-                    return Err(Error::refused("a schema has more than 1000 references"));
+        let mut fetched = HashMap::<(String, i32), (String, Vec<Reference>)>::new();
+        while fetched.len() <= DEPENDENCY_COUNT_MAX {
+            let (subject, version) = {
+                let look_up = |place| {
+                    let (text, references) = fetched.get(&qualified(place))?;
+                    Some((text.as_str(), links(references)))
+                };
+                match references::dependencies(context, links(references), &look_up) {
+                    Ok(dependencies) => return Ok(parse(&dependencies)),
+                    Err((place, Fault::Missing)) => qualified(place),
+                    Err((Place { subject, .. }, fault)) => {
+                        return Err(Error::refused(format!("the reference to {subject} {fault}")));
+                    }
                 }
-                let described = self.version(subject, &version.to_string()).await?;
-                stack.push((reference, Some(described.text()?.to_owned())));
-                stack.extend(described.references()?.into_iter().rev().map(|it| (it, None)));
-            }
+            };
+            let described = self.version(&subject, &version.to_string()).await?;
+            fetched.insert((subject, version), (described.text()?.into(), described.references()?));
         }
-        Ok(parse(&Vec::from_iter(ordered.iter().map(|(name, text)| Dependency::new(name, text)))))
+        Err(Error::refused("a schema has more than 1000 references"))
     }
 }
 
@@ -178,6 +223,20 @@ impl Described {
         let listed = self.0["references"].as_array().into_iter().flatten();
         listed.map(|it| Reference::of_json(it).ok_or_else(|| malformed("reference"))).collect()
     }
+}
+
+fn links(references: &[Reference]) -> Vec<Link<'_>> {
+    let versions = references.iter().filter_map(|Reference { name, target }| match target {
+        Target::Version(subject, version) => Some(Link { name, subject, version: *version }),
+        Target::Import(_) => None,
+    });
+    versions.collect()
+}
+
+/// The subject as a path names it, and the version.
+fn qualified(Place { context, subject, version }: Place<'_>) -> (String, i32) {
+    let prefix = if context == OWN_CONTEXT { String::new() } else { format!(":{context}:") };
+    (prefix + subject, version)
 }
 
 fn unknown(id: SchemaId) -> Error {

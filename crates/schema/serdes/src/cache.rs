@@ -21,7 +21,9 @@ const BYTES_MAX: usize = 32 << 20;
 pub(crate) enum Lookup<'a> {
     /// The schema with this id.
     Id(SchemaId),
-    /// The same, provided that the subject has it.
+    /// The schema with this id in the context that has the subject of a topic's keys or values.
+    InTopic(u32, Cow<'a, str>, Part),
+    /// The schema with this id, provided that the subject has it.
     InSubject(SchemaId, Cow<'a, str>),
     /// The schema with which the application writes to a topic, given its own.
     Writer { topic: Cow<'a, str>, part: Part, own: Option<Definition>, uses_header: bool },
@@ -44,10 +46,19 @@ struct Entry {
     used_at: AtomicU64,
 }
 
-impl Lookup<'_> {
+impl<'a> Lookup<'a> {
+    /// The schema of a record. A GUID means the same in every context.
+    pub(crate) const fn of_record(id: SchemaId, (topic, part): (&'a str, Part)) -> Self {
+        match id {
+            SchemaId::Number(number) => Self::InTopic(number, Cow::Borrowed(topic), part),
+            _ => Self::Id(id),
+        }
+    }
+
     pub(crate) fn into_owned(self) -> Lookup<'static> {
         match self {
             Self::Id(id) => Lookup::Id(id),
+            Self::InTopic(id, topic, part) => Lookup::InTopic(id, topic.into_owned().into(), part),
             Self::InSubject(id, subject) => Lookup::InSubject(id, subject.into_owned().into()),
             Self::Writer { topic, part, own, uses_header } => {
                 Lookup::Writer { topic: topic.into_owned().into(), part, own, uses_header }

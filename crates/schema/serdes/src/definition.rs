@@ -41,6 +41,8 @@ struct Shared(Arc<File>);
 struct File {
     schema: Schema,
     references: Vec<Reference>,
+    /// The reason why the schema is valid only for a subject that already has such versions.
+    fault: Option<Error>,
     hash: u64,
 }
 
@@ -53,6 +55,15 @@ impl Definition {
     /// [`Registry::define`]: crate::Registry::define
     pub fn parse(format: Format, text: &str) -> Result<Self> {
         Ok(Self::new(Schema::parse(format, text, &[]).map_err(invalid)?, Vec::new()))
+    }
+
+    /// As [`Self::parse`], but tolerates what other registries accept, such as an invalid default.
+    /// Such a schema cannot be the first version of a subject.
+    ///
+    /// # Errors
+    /// When no registry would accept the schema.
+    pub fn parse_tolerantly(format: Format, text: &str) -> Result<Self> {
+        Self::parse_with(format, text, &[], Vec::new())
     }
 
     /// The file of a Protobuf message, with its imports.
@@ -100,10 +111,34 @@ impl Definition {
     }
 
     pub(crate) fn new(schema: Schema, references: Vec<Reference>) -> Self {
+        Self::with_fault(schema, references, None)
+    }
+
+    pub(crate) fn parse_with(
+        format: Format,
+        text: &str,
+        dependencies: &[Dependency<'_>],
+        references: Vec<Reference>,
+    ) -> Result<Self> {
+        let (schema, fault) = match Schema::parse(format, text, dependencies).map_err(invalid) {
+            Ok(schema) => (schema, None),
+            Err(fault) => match Schema::parse_stored(format, text, dependencies) {
+                Ok(schema) => (schema, Some(fault)),
+                Err(_) => return Err(fault),
+            },
+        };
+        Ok(Self::with_fault(schema, references, fault))
+    }
+
+    fn with_fault(schema: Schema, references: Vec<Reference>, fault: Option<Error>) -> Self {
         let mut hasher = DefaultHasher::new();
         (schema.text(), &references).hash(&mut hasher);
-        let file = Shared(Arc::new(File { schema, references, hash: hasher.finish() }));
+        let file = Shared(Arc::new(File { schema, references, fault, hash: hasher.finish() }));
         Self { file, message: Vec::new(), adopts_numbers: false }
+    }
+
+    pub(crate) fn fault(&self) -> Option<&Error> {
+        self.file.0.fault.as_ref()
     }
 
     pub(crate) fn renumbered(&self, earlier: &[Self]) -> Result<Self> {

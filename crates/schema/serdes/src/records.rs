@@ -11,17 +11,30 @@ use crate::types::{Decode, Encode};
 pub trait RecordParts {
     /// The bytes of a part, unless it is null, and all headers.
     fn part(&self, part: Part) -> (Option<&[u8]>, &[Header]);
+
+    /// The record's topic; see [`Registry::open_in`].
+    fn topic(&self) -> Option<&str> {
+        None
+    }
 }
 
 impl RecordParts for Record {
     fn part(&self, part: Part) -> (Option<&[u8]>, &[Header]) {
         (part.choose(&self.key, &self.value).as_deref(), &self.headers)
     }
+
+    fn topic(&self) -> Option<&str> {
+        Some(&self.topic)
+    }
 }
 
 impl RecordParts for ConsumerRecord {
     fn part(&self, part: Part) -> (Option<&[u8]>, &[Header]) {
         (part.choose(&self.key, &self.value).as_deref(), &self.headers)
+    }
+
+    fn topic(&self) -> Option<&str> {
+        Some(&self.topic)
     }
 }
 
@@ -49,6 +62,11 @@ impl Registry {
         part: Part,
     ) -> Result<Option<T>> {
         let (Some(bytes), headers) = record.part(part) else { return Ok(None) };
-        T::read(&self.resolving(|| self.open(bytes, part.id_in(headers))).await?).map(Some)
+        let (topic, header) = (record.topic(), part.id_in(headers));
+        let open = || match topic {
+            Some(topic) => self.open_in((topic, part), bytes, header),
+            None => self.open(bytes, header),
+        };
+        T::read(&self.resolving(open).await?).map(Some)
     }
 }

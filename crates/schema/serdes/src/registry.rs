@@ -4,14 +4,15 @@
 use std::fmt;
 use std::sync::Arc;
 
-use schema_formats::{Format, Frame, Payload, Schema, SchemaId};
+use schema_formats::references::split_subject;
+use schema_formats::{Dependency, Format, Frame, Payload, Schema, SchemaId};
 use security::ConfigMap;
 use serde_json::Value;
 use tokio::time::Instant;
 
-use crate::api::Api;
+use crate::api::{Api, OWN_CONTEXT};
 use crate::cache::{Cache, Lookup};
-use crate::definition::{Definition, Reference, invalid};
+use crate::definition::{Definition, Reference};
 use crate::error::{Error, ErrorKind, Result};
 use crate::http::Http;
 use crate::mock::Mock;
@@ -48,7 +49,8 @@ impl Registry {
         })))
     }
 
-    /// Parses a schema whose references are in the registry.
+    /// Parses a schema whose references are in the registry, as [`Definition::parse_tolerantly`]
+    /// does.
     ///
     /// # Errors
     /// When the schema is invalid, or a reference cannot be fetched.
@@ -58,8 +60,9 @@ impl Registry {
         text: &str,
         references: Vec<Reference>,
     ) -> Result<Definition> {
-        let schema = self.0.api.parse(&references, |it| Schema::parse(format, text, it)).await?;
-        Ok(Definition::new(schema.map_err(invalid)?, references))
+        let parse =
+            |it: &[Dependency<'_>]| Definition::parse_with(format, text, it, references.clone());
+        self.0.api.parse(OWN_CONTEXT, &references, parse).await?
     }
 
     /// The response to a GET request for a path of the REST API; none if the registry lacks the
@@ -99,13 +102,32 @@ impl Registry {
         written.map(|()| header).inspect_err(|_| out.truncate(start))
     }
 
-    /// Finds the schema of a key or value. `header` is the value of its [header](Part::header).
+    /// Finds the schema of a key or value in a topic. `header` is the value of its
+    /// [header](Part::header). The id belongs to the context that has it in the topic's subject.
     ///
     /// # Errors
     /// When it has no id, and [`ErrorKind::Unresolved`].
+    pub fn open_in<'a>(
+        &self,
+        place: (&str, Part),
+        bytes: &'a [u8],
+        header: Option<&'a [u8]>,
+    ) -> Result<Opened<'a>> {
+        let frame = Frame::parse(bytes, header)?;
+        self.open_with(&frame, self.cached(Lookup::of_record(frame.id, place))?)
+    }
+
+    /// As [`Self::open_in`] without a topic, so the id belongs to the context of the registry's
+    /// URL.
+    ///
+    /// # Errors
+    /// As [`Self::open_in`].
     pub fn open<'a>(&self, bytes: &'a [u8], header: Option<&'a [u8]>) -> Result<Opened<'a>> {
         let frame = Frame::parse(bytes, header)?;
-        let writer = self.cached(Lookup::Id(frame.id))?;
+        self.open_with(&frame, self.cached(Lookup::Id(frame.id))?)
+    }
+
+    fn open_with<'a>(&self, frame: &Frame<'a>, writer: Arc<Writer>) -> Result<Opened<'a>> {
         let payload = frame.payload(writer.definition.schema().format())?;
         self.validate_json(writer.definition.schema(), &payload)?;
         Ok(Opened { writer, payload })
@@ -131,8 +153,14 @@ impl Registry {
         let (api, mut expires_at) = (&self.0.api, None);
         let writer = match lookup {
             Lookup::Id(id) => self.fetch(*id).await?,
+            Lookup::InTopic(number, topic, part) => {
+                let id = SchemaId::Number(*number);
+                let described = api.by_id(id, Some(&format!("{topic}-{part}"))).await?;
+                Writer { id, definition: api.definition_of(&described).await? }
+            }
             Lookup::InSubject(id, subject) => {
-                if !api.subjects_of(*id).await?.iter().any(|it| it == subject) {
+                let is_it = |it: &String| it == subject || split_subject(it, "").1 == subject;
+                if !api.subjects_of(*id, None).await?.iter().any(is_it) {
                     return Err(Error::data(format!(
                         "the schema {id} is not in the subject {subject}"
                     )));
@@ -145,8 +173,10 @@ impl Registry {
                     expires_at = Some(Instant::now() + ttl);
                 }
                 // What was written can be read back while the registry is unavailable.
-                let definition = writer.definition.clone();
-                self.0.cache.insert(Lookup::Id(writer.id), Writer { definition, ..writer }, None);
+                let in_topic = Lookup::of_record(writer.id, (topic, *part)).into_owned();
+                for lookup in [Lookup::Id(writer.id), in_topic] {
+                    self.0.cache.insert(lookup, writer.clone(), None);
+                }
                 writer
             }
         };
@@ -211,7 +241,7 @@ impl Registry {
         if let Some(writer) = self.0.cache.get(&Lookup::Id(id)) {
             return Ok(Writer::clone(&writer));
         }
-        let described = self.0.api.by_id(id).await?;
+        let described = self.0.api.by_id(id, None).await?;
         Ok(Writer { id, definition: self.0.api.definition_of(&described).await? })
     }
 
@@ -233,7 +263,7 @@ impl Registry {
             (Some(own), Ok(subject)) => Some(own.renumbered(&api.history(subject).await?)?),
             _ => None,
         };
-        let own = renumbered.as_ref().or(own);
+        let (own, hint) = (renumbered.as_ref().or(own), subject.clone().ok());
         let (described, number) = match (settings.choice, own) {
             (Choice::Register | Choice::Existing, Some(own)) => {
                 let options = (settings.choice == Choice::Register, settings.normalizes);
@@ -244,7 +274,7 @@ impl Registry {
                     return Ok(Writer { id, definition: own.clone() });
                 }
                 let number = found.number()?;
-                (api.by_id(number).await?, number)
+                (api.by_id(number, hint.as_deref()).await?, number)
             }
             (Choice::Id(number), _) => {
                 let id = SchemaId::Number(number);
@@ -252,7 +282,7 @@ impl Registry {
                     ErrorKind::Data => Error::refused(format!("use.schema.id: {error}")),
                     _ => error,
                 };
-                (api.by_id(id).await.map_err(refused)?, id)
+                (api.by_id(id, hint.as_deref()).await.map_err(refused)?, id)
             }
             _ => {
                 let latest = api.version(&subject?, "latest").await?;

@@ -87,7 +87,7 @@ fn once_for<T: 'static>(create: impl FnOnce() -> Result<Definition>) -> Result<D
 
 impl<T: AvroType> Avro<T> {
     fn own() -> Result<Definition> {
-        once_for::<Self>(|| Definition::parse(Format::Avro, T::SCHEMA))
+        once_for::<Self>(|| Definition::parse_tolerantly(Format::Avro, T::SCHEMA))
     }
 }
 
@@ -112,7 +112,7 @@ impl<T: AvroType + DeserializeOwned> Decode for Avro<T> {
 
 impl<T: JsonSchemaType + Serialize> Encode for JsonSchema<T> {
     fn definition(&self) -> Result<Option<Definition>> {
-        once_for::<Self>(|| Definition::parse(Format::Json, T::SCHEMA)).map(Some)
+        once_for::<Self>(|| Definition::parse_tolerantly(Format::Json, T::SCHEMA)).map(Some)
     }
 
     fn write(&self, _: &Definition, out: &mut Vec<u8>) -> Result<()> {

@@ -255,9 +255,19 @@ fn write<T: Encode>(value: &T, out: &mut Vec<u8>) -> Result<(), BoxError> {
 }
 
 fn read<T: Decode>(bytes: &[u8]) -> Result<T, BoxError> {
-    let id = PLACE.with_borrow(|place| place.as_ref()?.id.clone());
+    // The application has written its stores itself, so their ids are in its own context.
+    let input = PLACE.with_borrow(|place| {
+        let place = place.as_ref().filter(|it| !it.is_store)?;
+        Some((Arc::clone(&place.name), place.part, place.id.clone()))
+    });
     with_registry(|shared| {
-        T::read(&shared.resolving(|| shared.registry.open(bytes, id.as_deref()))?)
+        let open = || match &input {
+            Some((topic, part, id)) => {
+                shared.registry.open_in((topic, *part), bytes, id.as_deref())
+            }
+            None => shared.registry.open(bytes, None),
+        };
+        T::read(&shared.resolving(open)?)
     })
 }
 

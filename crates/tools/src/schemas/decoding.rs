@@ -45,7 +45,8 @@ impl Decoder {
         let mut decoded = Cow::Borrowed(record);
         for (part, registry) in &self.parts {
             let Some(bytes) = part.choose(&record.key, &record.value) else { continue };
-            let opened = registry.blocking(|| registry.open(bytes, part.id_in(&record.headers)));
+            let (place, header) = ((&*record.topic, *part), part.id_in(&record.headers));
+            let opened = registry.blocking(|| registry.open_in(place, bytes, header));
             let opened = opened.map_err(|error| match (part, error.kind()) {
                 (Part::Key, kind @ ErrorKind::Data) => {
                     let hint = "for plain keys, set key.deserializer";
