@@ -143,6 +143,8 @@ registry:
   user: registry
   tlsSecret: ""
   passwordSecret: ""
+  # A Secret whose key `password` is the password of `reader`, who cannot change schemas. Give it to consumers.
+  readerPasswordSecret: ""
   resources:
     requests:
       cpu: 100m

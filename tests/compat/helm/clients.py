@@ -59,12 +59,13 @@ def secured(release: Release) -> None:
         issue_certificate(release, client=(name, f"DNS:kafka-klamm-{name}.{domain},DNS:*.kafka-klamm-{name}-headless.{domain}"))
     release.set_secret("users", USERS | {name: name + AWKWARD for name in ("connect", "registry")})
     release.set_secret("web", {"password": REST_PASSWORD, "token": TOKEN})
+    release.set_secret("reader", {"password": "read"})
     connect = {"replicas": 2, "tlsSecret": "connect", "passwordSecret": "web", "config": {"klamm.file.allowed.paths": "/etc"}}
     release.upgrade(SINGLE_NODE | {
         "tls": {"existingSecret": "tls", "clientAuth": "required"},
         "sasl": {"existingSecret": "users"},
         "connect": {"enabled": True} | connect,
-        "registry": {"enabled": True, "replicas": 2, "tlsSecret": "registry", "passwordSecret": "web"},
+        "registry": {"enabled": True, "replicas": 2, "tlsSecret": "registry", "passwordSecret": "web", "readerPasswordSecret": "reader"},
         "console": {"enabled": True, "tlsSecret": "console", "tokenSecret": "web"},
     })
     # One of the workers forwards its request to the other.
@@ -79,6 +80,9 @@ def secured(release: Release) -> None:
         registry.headers["Authorization"] = AUTHORIZATION
         status, text = registry.request("/subjects/counts/versions", {"schema": schema})
         expect(text, (status, json.loads(text).get("id")), (200, ordinal + 1))
+        registry.headers["Authorization"] = "Basic " + base64.b64encode(b"reader:read").decode()
+        expect("a reader's look-up", registry.request("/subjects/counts", {"schema": schema})[0], 200)
+        expect("a reader's change", registry.request("/subjects/other/versions", {"schema": schema})[0], 403)
     console = Site(release.pods["kafka-klamm-console-0"], authority)
     expect("a sign-in without a user", console.request("/api/session", {"token": TOKEN})[0], 401)
     status, text = console.request("/api/session", {"token": TOKEN, "credentials": {"user": "admin", "password": AWKWARD}})

@@ -9,8 +9,8 @@ use hyper::HeaderMap;
 use hyper::header::AUTHORIZATION;
 use security::ConfigMap;
 
-/// The digests of all `USER:PASSWORD` pairs.
-pub struct Users(Vec<Digest>);
+/// The name of each user, and the digest of its `USER:PASSWORD`.
+pub struct Users(Vec<(String, Digest)>);
 
 impl Users {
     /// `None` if there is no user, or a password is empty.
@@ -18,16 +18,28 @@ impl Users {
         if passwords.is_empty() || passwords.values().any(String::is_empty) {
             return None;
         }
-        let pairs = passwords.iter().map(|(user, password)| format!("{user}:{password}"));
-        Some(Self(pairs.map(|pair| digest(&SHA256, pair.as_bytes())).collect()))
+        let users = passwords.iter().map(|(user, password)| {
+            (user.to_string(), digest(&SHA256, format!("{user}:{password}").as_bytes()))
+        });
+        Some(Self(users.collect()))
     }
 
     pub fn admits(&self, headers: &HeaderMap) -> bool {
-        let Some(credentials) = credentials(headers) else { return false };
-        let offered = digest(&SHA256, &credentials);
-        self.0.iter().fold(false, |is_found, user| {
-            is_found | verify_slices_are_equal(user.as_ref(), offered.as_ref()).is_ok()
-        })
+        self.authenticate(headers).is_some()
+    }
+
+    /// The name of the user whose credentials the request has.
+    pub fn authenticate(&self, headers: &HeaderMap) -> Option<String> {
+        let offered = digest(&SHA256, &credentials(headers)?);
+        let is_offered =
+            |it: &Digest| verify_slices_are_equal(it.as_ref(), offered.as_ref()).is_ok();
+        // Unlike `find`, a fold compares every digest.
+        self.0
+            .iter()
+            .filter(|it| is_offered(&it.1))
+            .map(|it| &it.0)
+            .fold(None, |_, it| Some(it))
+            .cloned()
     }
 }
 

@@ -24,7 +24,7 @@ const STORE_KEYS: [&str; 8] = [
     "connection.url",
     "write.max.retries",
 ];
-const OWN_KEYS: [&str; 23] = [
+const OWN_KEYS: [&str; 24] = [
     "access.control.allow.headers",
     "access.control.allow.methods",
     "access.control.allow.origin",
@@ -39,6 +39,7 @@ const OWN_KEYS: [&str; 23] = [
     "klamm.metrics.listener",
     "klamm.rest.allowed.hosts",
     "klamm.rest.password.file",
+    "klamm.rest.readonly.users",
     "leader.eligibility",
     "listeners",
     "master.eligibility",

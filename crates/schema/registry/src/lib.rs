@@ -16,6 +16,7 @@
 #![forbid(unsafe_code)]
 
 mod api;
+mod audit;
 mod config;
 mod election;
 mod http;

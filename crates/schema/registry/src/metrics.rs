@@ -6,6 +6,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use exposition::{Exposition, Family, Kind};
 use hyper::StatusCode;
 use net::BoxFuture;
+use protocol::panics;
 use rest::Monitored;
 
 use crate::registry::Registry;
@@ -30,6 +31,8 @@ static INVALID_RECORDS: Family = Family {
     kind: Kind::Counter,
     help: "Records of the topic that were skipped, or give an id a second meaning.",
 };
+static PARSER_PANICS: Family =
+    Family { name: panics::METRIC_NAME, kind: Kind::Counter, help: panics::METRIC_HELP };
 static RESPONSES: Family = Family {
     name: "klamm_schema_registry_responses_total",
     kind: Kind::Counter,
@@ -62,6 +65,7 @@ impl Monitored for Metrics {
         exposition.sample(&VERSIONS, &[], store.all_versions().len() as u64);
         exposition.sample(&WRITER, &[], u64::from(self.registry.standing.is_writer()));
         exposition.sample(&INVALID_RECORDS, &[], topic.state.invalid_count.load(Ordering::Relaxed));
+        exposition.sample(&PARSER_PANICS, &[], panics::count());
         for (class, count) in STATUS_CLASSES.into_iter().zip(&self.counters.0) {
             exposition.sample(&RESPONSES, &[("status", class)], count.load(Ordering::Relaxed));
         }

@@ -19,6 +19,7 @@ use crate::api::error::{
     SCHEMA_TOO_LARGE, STORE_ERROR, SUBJECT_NOT_FOUND, VERSION_NOT_FOUND,
 };
 use crate::api::{self, Outcome, Policy, Request};
+use crate::audit::Caller;
 use crate::store::Store;
 use crate::topic::{RETRY_BACKOFF, Topic};
 
@@ -68,6 +69,7 @@ impl Registry {
     pub(crate) async fn execute(
         &self,
         request: &Arc<Request>,
+        caller: &mut Caller,
         deadline: Instant,
     ) -> ApiResult<Executed> {
         let is_ambiguous =
@@ -90,6 +92,7 @@ impl Registry {
             }
         }
         let outcome = outcome?;
+        caller.permit(&outcome.changes)?;
         if !outcome.changes.is_empty() {
             self.topic.index_digests();
         }
@@ -105,7 +108,8 @@ impl Registry {
             Role::Follower => return Ok(Executed::NeedsWriter),
             Role::Writer => {}
         }
-        let written = timeout_at(deadline, self.write(request, deadline, revision, outcome)).await;
+        let write = self.write(request, caller, deadline, revision, outcome);
+        let written = timeout_at(deadline, write).await;
         written.map_err(|_| {
             ApiError::new(OPERATION_TIMEOUT, "The change has timed out; it may still take effect")
         })?
@@ -142,6 +146,7 @@ impl Registry {
     async fn write(
         &self,
         request: &Arc<Request>,
+        caller: &mut Caller,
         deadline: Instant,
         mut revision: u64,
         mut outcome: Outcome,
@@ -158,6 +163,7 @@ impl Registry {
                     if self.topic.snapshot().revision != revision {
                         let evaluated = self.evaluate(request, deadline).await;
                         (revision, outcome) = (evaluated.0, evaluated.1?);
+                        caller.permit(&outcome.changes)?;
                     }
                     writer.append(&self.topic, &self.topic.encode(&outcome.changes)).await
                 }

@@ -19,7 +19,7 @@ use tracing::warn;
 
 use crate::api::Policy;
 use crate::config::parse_address;
-use crate::http::{Access, Forwarder, Service, load_users};
+use crate::http::{Access, Accounts, Forwarder, Service};
 use crate::metrics::{Counters, Metrics};
 use crate::registry::Registry;
 use crate::topic::Topic;
@@ -74,7 +74,7 @@ impl RegistryServer {
         environment: Environment,
     ) -> Result<Self, StartError> {
         let Environment { transport, cluster, java_options, uses_threads } = environment;
-        let users = load_users(config, &java_options)?.map(Arc::new);
+        let users = Accounts::load(config, &java_options)?.map(Arc::new);
         let listeners = listen(&*transport, config).await?;
         let (url, is_https) = advertised_url(&*transport, config, &listeners)?;
         let tls = is_https.then(|| rest::https_connector(&config.tls_settings())).transpose();

@@ -83,6 +83,9 @@ registry.properties: |
 {{- if $own.passwordSecret }}
   {{- $_ := set $managed "klamm.rest.password.file" "/run/klamm/rest-users" }}
 {{- end }}
+{{- if $own.readerPasswordSecret }}
+  {{- $_ := set $managed "klamm.rest.readonly.users" "reader" }}
+{{- end }}
 {{- range $key, $value := $own.config }}
   {{- if or (hasKey $managed $key) (has $key (list "rest.advertised.host.name" "host.name" "klamm.metrics.listener")) }}
     {{- fail (printf "%s.config cannot set %s, which the chart derives from its other values" $.component $key) }}
@@ -156,6 +159,9 @@ own-tls: {{ include "klamm.certificates" (list $own.tlsSecret "tls.crt" "tls.key
 {{- if $api.passwordSecret }}
 {{ . }}-rest: {secret: {secretName: {{ quote $api.passwordSecret }}, items: [{key: password, path: password}]}}
 {{- end }}
+{{- end }}
+{{- if $own.readerPasswordSecret }}
+reader-rest: {secret: {secretName: {{ quote $own.readerPasswordSecret }}, items: [{key: password, path: password}]}}
 {{- end }}
 {{- if and (ne .component "console") $values.sasl.existingSecret }}
 users: {secret: {secretName: {{ quote $values.sasl.existingSecret }}, items: [{key: {{ quote $own.user }}, path: {{ quote $own.user }}}]}}

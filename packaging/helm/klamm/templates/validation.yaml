@@ -35,6 +35,8 @@
   {{- else if and $values.sasl.existingSecret (not (include "klamm.passwordMechanism" $values)) }}
     {{- fail (printf "%s needs PLAIN or SCRAM in sasl.mechanisms" $component) }}
   {{- else if eq $component "console" }}
+  {{- else if and $own.readerPasswordSecret (not (and (eq $component "registry") $own.passwordSecret)) }}
+    {{- fail "readerPasswordSecret is a value of the registry, and needs registry.passwordSecret" }}
   {{- else if and (or $values.sasl.existingSecret $values.tls.existingSecret) (not $own.passwordSecret) }}
     {{- fail (printf "a secured cluster needs %s.passwordSecret, or anyone could use its access to the brokers" $component) }}
   {{- else if and $values.sasl.existingSecret (eq $own.user $values.sasl.nodeUser) }}

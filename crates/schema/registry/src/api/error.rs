@@ -11,6 +11,7 @@ pub(crate) const BAD_REQUEST: u32 = 400;
 pub(crate) const NOT_FOUND: u32 = 404;
 pub(crate) const METHOD_NOT_ALLOWED: u32 = 405;
 pub(crate) const INCOMPATIBLE_SCHEMA: u32 = 409;
+pub(crate) const OPERATION_DENIED: u32 = 40301;
 pub(crate) const SUBJECT_NOT_FOUND: u32 = 40401;
 pub(crate) const VERSION_NOT_FOUND: u32 = 40402;
 pub(crate) const SCHEMA_NOT_FOUND: u32 = 40403;

@@ -5,7 +5,8 @@
 //! - A new id is above all earlier ones, and a new version above all that the subject has.
 //! - A known version is returned before any check.
 
-use std::sync::Arc;
+use std::cell::LazyCell;
+use std::sync::{Arc, OnceLock};
 
 use schema_formats::{Format, Level, Schema};
 use serde_json::{Value, json};
@@ -142,14 +143,7 @@ impl<'a> Call<'a> {
             is_import || config.get("validateNewSchemas").is_some_and(|it| *it == false);
         let parsed = match is_lenient {
             true => self.store.parse_stored(&subject.context, &content),
-            // A client still sends a stored schema that today's checks would refuse.
-            false => self.store.parse_new(&subject.context, &content).or_else(|error| {
-                self.store
-                    .parse_stored(&subject.context, &content)
-                    .ok()
-                    .filter(|it| self.has_text(subject, it))
-                    .ok_or(error)
-            }),
+            false => self.parse_validated(subject, &content),
         };
         let parsed = parsed.map_err(ApiError::invalid_schema)?;
         let is_normalized = self.request.flag("normalize")
@@ -180,14 +174,27 @@ impl<'a> Call<'a> {
         })
     }
 
-    fn has_text(&self, subject: &Subject, schema: &Schema) -> bool {
-        let digest = digest_of(schema.text());
-        self.store
-            .versions_of(subject)
-            .any(|(_, it)| self.store.canonical_digest(&subject.context, &it.schema) == digest)
+    /// Other registries accept faults such as an invalid default. A subject that has such a version
+    /// stays as tolerant, because its producers repeat the fault in each new version.
+    fn parse_validated(&self, subject: &Subject, content: &Content) -> Result<Schema, String> {
+        let (store, context) = (self.store, &subject.context);
+        store.parse_new(context, content).or_else(|fault| {
+            let parsed = store.parse_stored(context, content).map_err(|_| fault.clone())?;
+            let (digest, latest) =
+                (digest_of(parsed.text()), self.live_versions(subject).next_back());
+            let is_stored =
+                |(_, it): (i32, &Version)| store.canonical_digest(context, &it.schema) == digest;
+            if latest.is_some_and(|(_, it)| store.parse_new(context, &it.schema.content).is_err())
+                || store.versions_of(subject).any(is_stored)
+            {
+                return Ok(parsed);
+            }
+            Err(format!("{fault}; to accept that, set \"validateNewSchemas\": false in /config"))
+        })
     }
 
-    /// The latest version that equals the candidate in all that the request states.
+    /// The latest version that equals the candidate in all that the request states. Without one,
+    /// a version of another registry counts if that registry may have reordered the candidate.
     fn find_known(
         &self,
         subject: &Subject,
@@ -206,35 +213,35 @@ impl<'a> Call<'a> {
                 && candidate.number.is_none_or(|it| it == *number)
                 && agrees(&given.metadata, &completed.metadata, &stored.metadata)
                 && agrees(&given.rule_set, &completed.rule_set, &stored.rule_set)
-                && self.has_same_schema(subject, candidate, &version.schema)
+                && has_same_references(subject, given, stored)
         };
-        self.store.versions_of(subject).rev().find(is_known)
+        let digest =
+            LazyCell::new(|| candidate.parsed.equivalence_key().ok().map(|it| digest_of(&it)));
+        let is_equivalent = |(_, it): &(i32, &Version)| {
+            self.store
+                .equivalence_digest(&subject.context, &it.schema)
+                .is_some_and(|it| Some(it) == *digest)
+        };
+        let versions = || self.store.versions_of(subject).rev().filter(is_known);
+        versions()
+            .find(|(_, it)| self.has_same_text(subject, candidate, &it.schema))
+            .or_else(|| versions().find(is_equivalent))
     }
 
-    /// Compares the format, the text and the references.
-    fn has_same_schema(
+    fn has_same_text(
         &self,
         subject: &Subject,
         candidate: &Candidate,
         stored: &StoredSchema,
     ) -> bool {
-        let (context, given) = (&subject.context, &candidate.content);
-        let targets = |content: &Content| {
-            let mut targets = Vec::from_iter(
-                content.references.iter().map(|it| (it.name.clone(), it.target(context))),
-            );
-            targets.sort();
-            targets
-        };
+        let context = &subject.context;
         let is_normalized_alike = || {
             let normalized =
                 self.store.parse_stored(context, &stored.content).map(|it| it.normalized_text());
-            matches!(normalized, Ok(Ok(text)) if text == given.text)
+            matches!(normalized, Ok(Ok(text)) if text == candidate.content.text)
         };
-        given.format == stored.content.format
-            && targets(given) == targets(&stored.content)
-            && (self.store.canonical_digest(context, stored) == candidate.digest
-                || candidate.is_normalized && is_normalized_alike())
+        self.store.canonical_digest(context, stored) == candidate.digest
+            || candidate.is_normalized && is_normalized_alike()
     }
 
     /// Returns the number of the version.
@@ -294,7 +301,8 @@ impl<'a> Call<'a> {
         let is_equal = |stored: &StoredSchema| {
             let (given, content) = (&candidate.content, &stored.content);
             (&given.metadata, &given.rule_set) == (&content.metadata, &content.rule_set)
-                && self.has_same_schema(subject, &candidate, stored)
+                && has_same_references(subject, given, content)
+                && self.has_same_text(subject, &candidate, stored)
         };
         let find = || {
             let mut ids = store.ids_of_digest(context, candidate.digest).into_iter();
@@ -310,13 +318,17 @@ impl<'a> Call<'a> {
                 )));
             }
             None => {
-                let Candidate { content, digest, .. } = candidate;
+                let Candidate { content, digest, id: imported_id, .. } = candidate;
                 let targets = content.references.iter().map(|it| it.target(context));
                 let targets =
                     targets.filter_map(|(subject, number)| store.version(&subject, number));
                 let targets = String::from_iter(targets.map(|it| it.schema.guid.as_str()));
-                let guid = self.imported_guid().unwrap_or_else(|| content.guid(&targets));
-                Arc::new(StoredSchema { content, guid, canonical_digest: digest.into() })
+                let guid = self.imported_guid();
+                // Our own exports have GUIDs, so an import without one is from another registry.
+                let foreign_digest = (imported_id.is_some() && guid.is_none()).then(OnceLock::new);
+                let guid = guid.unwrap_or_else(|| content.guid(&targets));
+                let canonical_digest = digest.into();
+                Arc::new(StoredSchema { content, guid, canonical_digest, foreign_digest })
             }
         };
         Ok(Version { id, schema, is_deleted: false, extras: None })
@@ -385,6 +397,18 @@ impl<'a> Call<'a> {
         }
         Vec::new()
     }
+}
+
+/// Also compares the formats.
+fn has_same_references(subject: &Subject, one: &Content, other: &Content) -> bool {
+    let targets = |content: &Content| {
+        let references = content.references.iter();
+        let mut targets =
+            Vec::from_iter(references.map(|it| (it.name.clone(), it.target(&subject.context))));
+        targets.sort();
+        targets
+    };
+    one.format == other.format && targets(one) == targets(other)
 }
 
 pub(super) fn not_permitted(message: String) -> ApiError {

@@ -1,6 +1,7 @@
 //! Access to a listener: basic authentication, CORS, and the checks that keep web pages away from
 //! a listener whose only protection is its loopback address.
 
+use std::net::SocketAddr;
 use std::sync::Arc;
 
 use hyper::header::{
@@ -8,10 +9,12 @@ use hyper::header::{
     HeaderValue, ORIGIN, VARY, WWW_AUTHENTICATE,
 };
 use hyper::{HeaderMap, Response, StatusCode};
-use rest::{OwnHosts, Users};
+use rest::OwnHosts;
 
+use super::Accounts;
 use crate::RegistryConfig;
 use crate::api::error::{ApiError, ApiResult};
+use crate::audit::Caller;
 
 const ALLOWED_HOSTS: &str = "klamm.rest.allowed.hosts";
 const ALLOWED_ORIGINS: &str = "access.control.allow.origin";
@@ -19,7 +22,7 @@ const ALLOWED_ORIGINS: &str = "access.control.allow.origin";
 const DESKTOP_NAMES: [&str; 2] = ["host.docker.internal", "host.containers.internal"];
 
 pub(crate) struct Access {
-    users: Option<Arc<Users>>,
+    users: Option<Arc<Accounts>>,
     /// None if any `Host` and `Origin` is admitted.
     own_hosts: Option<OwnHosts>,
     origins: Vec<String>,
@@ -31,7 +34,7 @@ impl Access {
     /// `local_host` is the host of an HTTP listener on a loopback address.
     pub(crate) fn new(
         config: &RegistryConfig,
-        users: Option<Arc<Users>>,
+        users: Option<Arc<Accounts>>,
         local_host: Option<&str>,
     ) -> Self {
         let allowed = config.list(ALLOWED_HOSTS);
@@ -81,9 +84,15 @@ impl Access {
         }
     }
 
-    pub(super) fn check_credentials(&self, headers: &HeaderMap) -> ApiResult<()> {
-        let is_admitted = self.users.as_ref().is_none_or(|users| users.admits(headers));
-        is_admitted.then_some(()).ok_or_else(|| ApiError::new(401, "Unauthorized"))
+    pub(super) fn check_credentials(
+        &self,
+        headers: &HeaderMap,
+        peer: SocketAddr,
+    ) -> ApiResult<Caller> {
+        let Some(users) = &self.users else { return Ok(Caller::new(None, false, peer)) };
+        let user = users.authenticate(headers).ok_or_else(|| ApiError::new(401, "Unauthorized"))?;
+        let is_read_only = users.is_read_only(&user);
+        Ok(Caller::new(Some(user), is_read_only, peer))
     }
 
     pub(super) fn add_headers<B>(&self, request: &HeaderMap, response: &mut Response<B>) {

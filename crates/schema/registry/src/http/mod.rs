@@ -21,11 +21,12 @@ use tokio::time::{Instant, timeout};
 
 use crate::api::Request;
 use crate::api::error::{ApiError, ApiResult, BAD_REQUEST};
+use crate::audit::Caller;
 use crate::metrics::Counters;
 use crate::registry::{Executed, Registry};
 pub(crate) use access::Access;
 pub(crate) use forwarding::Forwarder;
-pub(crate) use users::load_users;
+pub(crate) use users::Accounts;
 
 /// In the order of preference.
 const MEDIA_TYPES: [&str; 3] = [
@@ -51,12 +52,13 @@ impl rest::Service for Service {
     fn respond<'a>(
         &'a self,
         request: hyper::Request<Incoming>,
-        _: SocketAddr,
+        peer: SocketAddr,
         activity: &'a Activity,
     ) -> BoxFuture<'a, Response<Body>> {
         Box::pin(async move {
             let (head, body) = request.into_parts();
-            let (status, body) = self.reply(&head, body, activity).await.unwrap_or_else(|error| {
+            let reply = self.reply(&head, body, peer, activity).await;
+            let (status, body) = reply.unwrap_or_else(|error| {
                 let status = StatusCode::from_u16(error.status())
                     .unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
                 (status, error.body().into())
@@ -77,13 +79,19 @@ impl rest::Service for Service {
 }
 
 impl Service {
-    async fn reply(&self, head: &Parts, body: Incoming, activity: &Activity) -> ApiResult<Reply> {
+    async fn reply(
+        &self,
+        head: &Parts,
+        body: Incoming,
+        peer: SocketAddr,
+        activity: &Activity,
+    ) -> ApiResult<Reply> {
         self.access.check_origin(&head.headers)?;
         // A browser sends no credentials with a preflight request.
         if head.method == Method::OPTIONS {
             return Ok((StatusCode::OK, Bytes::new()));
         }
-        self.access.check_credentials(&head.headers)?;
+        let mut caller = self.access.check_credentials(&head.headers, peer)?;
         response_type(&head.headers).ok_or_else(|| status_error(StatusCode::NOT_ACCEPTABLE))?;
         let body = if [Method::POST, Method::PUT].contains(&head.method) {
             read(&head.headers, body).await?
@@ -92,11 +100,17 @@ impl Service {
         };
         let _busy = activity.busy();
         forwarding::check_tenure(&self.registry, head)?;
+        let reply = self.execute(head, &body, &mut caller).await;
+        caller.status = Some(reply.as_ref().map_or_else(ApiError::status, |it| it.0.as_u16()));
+        reply
+    }
+
+    async fn execute(&self, head: &Parts, body: &Bytes, caller: &mut Caller) -> ApiResult<Reply> {
         let path = head.uri.path_and_query().map_or("/", |it| it.as_str());
         let request = Arc::new(Request::new(head.method.as_str(), path, body.to_vec())?);
         let deadline = Instant::now() + self.registry.timeout;
         loop {
-            match self.registry.execute(&request, deadline).await? {
+            match self.registry.execute(&request, caller, deadline).await? {
                 Executed::Body(body) if body.is_empty() => {
                     return Ok((StatusCode::NO_CONTENT, Bytes::new()));
                 }
@@ -105,7 +119,7 @@ impl Service {
             }
             // Boxed, so that the future of every other request stays small.
             if let Some(reply) =
-                Box::pin(self.forwarder.forward(&self.registry, head, &body, deadline)).await?
+                Box::pin(self.forwarder.forward(&self.registry, head, body, deadline)).await?
             {
                 return Ok(reply);
             }

@@ -137,9 +137,7 @@ impl Store {
         for (key, entry) in changes {
             let value = entry.as_ref().map(|entry| entry.encode(key).into_bytes());
             let is_own = match entry {
-                Some(Entry::Version(Version { schema, .. })) => {
-                    schema.canonical_digest.get() == Some(&digest_of(&schema.content.text))
-                }
+                Some(Entry::Version(Version { schema, .. })) => schema.foreign_digest.is_none(),
                 _ => true,
             };
             let variants = self.key_variants.get(key).into_iter().flatten().cloned();

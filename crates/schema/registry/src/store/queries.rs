@@ -4,25 +4,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use protocol::Collect;
+use schema_formats::references::{self, Link};
 use schema_formats::{Dependency, Schema};
 
 use super::{
     Content, Context, DEFAULT_CONTEXT, Digest, Mode, Object, Place, Store, StoredSchema, Subject,
     Version, digest_of,
 };
-
-/// The longest chain of references, and the most text that the references of a schema reach.
-const REFERENCE_DEPTH_MAX: usize = 100;
-const DEPENDENCY_BYTES_MAX: usize = 32 << 20;
-
-/// The schemas that some references reach, each after its own dependencies.
-#[derive(Default)]
-struct Closure<'a> {
-    dependencies: Vec<Dependency<'a>>,
-    visited: BTreeSet<(&'a str, Place)>,
-    chain: Vec<Place>,
-    size: usize,
-}
 
 impl Store {
     pub(crate) fn version(&self, subject: &Subject, number: i32) -> Option<&Version> {
@@ -97,6 +85,18 @@ impl Store {
         *schema.canonical_digest.get_or_init(|| {
             let parsed = self.parse_stored(context, &schema.content);
             digest_of(parsed.as_ref().map_or(&schema.content.text, Schema::text))
+        })
+    }
+
+    /// The digest of [`Schema::equivalence_key`], if another registry has printed the schema.
+    pub(crate) fn equivalence_digest(
+        &self,
+        context: &str,
+        schema: &StoredSchema,
+    ) -> Option<Digest> {
+        *schema.foreign_digest.as_ref()?.get_or_init(|| {
+            let parsed = self.parse_stored(context, &schema.content).ok()?;
+            Some(digest_of(&parsed.equivalence_key().ok()?))
         })
     }
 
@@ -179,40 +179,24 @@ impl Store {
 
     fn dependencies<'a>(
         &'a self,
-        context: &str,
+        context: &'a str,
         content: &'a Content,
     ) -> Result<Vec<Dependency<'a>>, String> {
-        let mut closure = Closure::default();
-        self.visit(context, content, &mut closure)?;
-        Ok(closure.dependencies)
+        let subject = |it: references::Place<'_>| Subject {
+            context: it.context.into(),
+            name: it.subject.into(),
+        };
+        let look_up = |place: references::Place<'_>| {
+            let target = &self.version(&subject(place), place.version)?.schema.content;
+            Some((target.text.as_str(), links(target)))
+        };
+        references::dependencies(context, links(content), &look_up).map_err(|(place, fault)| {
+            format!("the reference to version {} of {} {fault}", place.version, subject(place))
+        })
     }
+}
 
-    fn visit<'a>(
-        &'a self,
-        context: &str,
-        content: &'a Content,
-        closure: &mut Closure<'a>,
-    ) -> Result<(), String> {
-        for reference in &content.references {
-            let place = reference.target(context);
-            let invalid =
-                |cause| format!("the reference to version {} of {} {cause}", place.1, place.0);
-            if closure.chain.contains(&place) {
-                return Err(invalid("is cyclic"));
-            } else if !closure.visited.insert((&reference.name, place.clone())) {
-                continue;
-            }
-            let target =
-                &self.versions.get(&place).ok_or_else(|| invalid("is not found"))?.schema.content;
-            closure.size += target.text.len();
-            if closure.chain.len() == REFERENCE_DEPTH_MAX || closure.size > DEPENDENCY_BYTES_MAX {
-                return Err(invalid("exceeds the limit of 100 levels or of 32 MiB"));
-            }
-            closure.chain.push(place.clone());
-            self.visit(&place.0.context, target, closure)?;
-            closure.chain.pop();
-            closure.dependencies.push(Dependency::new(&reference.name, &target.text));
-        }
-        Ok(())
-    }
+fn links(content: &Content) -> Vec<Link<'_>> {
+    let all = content.references.iter();
+    all.map(|it| Link { name: &it.name, subject: &it.subject, version: it.version }).collect()
 }

@@ -179,9 +179,10 @@ fn decode_version(context: &str, mut value: Object, is_own: bool) -> Result<Vers
     let derived_guid = || content.guid(&targets());
     let guid = guid.as_ref().and_then(Value::as_str).map_or_else(derived_guid, str::to_owned);
     let canonical_digest = if is_own { digest_of(&content.text).into() } else { OnceLock::new() };
+    let foreign_digest = (!is_own).then(OnceLock::new);
     Ok(Version {
         id,
-        schema: Arc::new(StoredSchema { content, guid, canonical_digest }),
+        schema: Arc::new(StoredSchema { content, guid, canonical_digest, foreign_digest }),
         is_deleted: deleted.is_some_and(|it| it == true),
         extras: (!value.is_empty()).then(|| Arc::new(value)),
     })

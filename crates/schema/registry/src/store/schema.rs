@@ -36,6 +36,9 @@ pub(crate) struct StoredSchema {
     pub(crate) guid: String,
     /// Of the canonical text. Another registry prints its own, which is parsed on first use.
     pub(crate) canonical_digest: OnceLock<Digest>,
+    /// Present if the schema comes from another registry, which may have reordered it. It caches
+    /// the digest by which a client's own text finds the schema.
+    pub(crate) foreign_digest: Option<OnceLock<Option<Digest>>>,
 }
 
 impl Content {

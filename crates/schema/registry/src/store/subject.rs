@@ -3,6 +3,8 @@
 use std::fmt;
 use std::sync::Arc;
 
+use schema_formats::references::split_subject;
+
 /// The name of a context, which starts with a dot.
 pub(crate) type Context = Arc<str>;
 
@@ -20,9 +22,7 @@ pub(crate) struct Subject {
 impl Subject {
     /// Reads `:.CONTEXT:NAME`, or a name in the context `default`.
     pub(crate) fn parse(text: &str, default: &str) -> Self {
-        let qualified = text.strip_prefix(':').filter(|rest| rest.starts_with('.'));
-        let (context, name) =
-            qualified.map_or((default, text), |rest| rest.split_once(':').unwrap_or((rest, "")));
+        let (context, name) = split_subject(text, default);
         Self { context: context.into(), name: name.into() }
     }
 

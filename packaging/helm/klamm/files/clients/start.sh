@@ -44,6 +44,21 @@ rest_password() {
     [[ ! -d $secrets/$1-rest ]] || password "$secrets/$1-rest/password" "$1.passwordSecret"
 }
 
+# Prints the line of the REST user $1, whose password is in the directory $2 and named by the value $3.
+rest_user() {
+    local escaped
+    escaped=$(password "$secrets/$2/password" "$3") || return
+    escaped=${escaped//\\/\\\\}
+    echo "$1=${escaped// /\\ }"
+}
+
+write_users() {
+    local admin reader=""
+    admin=$(rest_user admin "$COMPONENT-rest" "$COMPONENT.passwordSecret") || return
+    [[ ! -d $secrets/reader-rest ]] || reader=$(rest_user reader reader-rest registry.readerPasswordSecret) || return
+    printf '%s\n' "$admin" "$reader" | replace rest-users
+}
+
 # Takes the key of the advertised host, and the prefixes of the clients that log in.
 worker_properties() {
     cat "$secrets/chart/worker.properties" && echo
@@ -74,10 +89,10 @@ if [[ $COMPONENT == console ]]; then
     [[ ! $for_registry ]] || export KLAMM_SCHEMA_REGISTRY_USER=admin:$for_registry
     exec klamm console --host "$any_address" "$@"
 fi
-escaped=$(rest_password "$COMPONENT")
-escaped=${escaped//\\/\\\\}
-[[ ! $escaped ]] || echo "admin=${escaped// /\\ }" >"$run/rest-users"
+[[ ! -d $secrets/$COMPONENT-rest ]] || write_users
 if [[ $COMPONENT == registry ]]; then
+    # Follows a changed password, which the registry reloads.
+    [[ ! -d $secrets/registry-rest ]] || while sleep 10; do write_users || true; done &
     worker_properties host.name kafkastore. >"$run/worker.properties"
     exec klamm schema-registry-start "$run/worker.properties"
 fi
