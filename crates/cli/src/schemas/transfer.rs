@@ -2,6 +2,7 @@
 //!
 //! Invariants:
 //! - An import replaces no schema, and can be repeated after a failure.
+//! - An export has every version that the routes of a subject list.
 //! - An export ends with a line that counts the others, so a truncated one is refused.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,16 +47,13 @@ pub(crate) const IMPORT: Control = Control {
 
 pub(crate) fn export(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&EXPORT, call, out, |session, out| {
-        let (versions, live) = (list_versions(session, true)?, list_versions(session, false)?);
-        let highest_ids = highest_ids(session, &versions)?;
+        let versions = all_versions(session)?;
+        // Only Klamm has this route.
+        let own_ids = optional(session.get("/v1/metadata/highest-ids"))?;
+        let highest_ids = highest_ids(session, own_ids.as_ref(), &versions)?;
         let subjects = versions.keys().map(|(subject, _)| subject.as_str());
         let scopes = subjects.chain(highest_ids.keys().map(String::as_str)).chain(["", GLOBAL]);
-        let mut lines = Vec::new();
-        for (place, version) in &versions {
-            let mut line = version.clone();
-            (line["kind"], line["deleted"]) = (json!("version"), json!(!live.contains_key(place)));
-            lines.push(line);
-        }
+        let mut lines = Vec::from_iter(versions.values().cloned());
         let line = |(context, id)| json!({"kind": "highestId", "subject": context, "id": id});
         lines.extend(highest_ids.iter().map(line));
         for scope in BTreeSet::from_iter(scopes) {
@@ -65,6 +63,9 @@ pub(crate) fn export(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
                     value.map(|value| json!({"kind": kind, "subject": scope, "value": value})),
                 );
             }
+        }
+        if own_ids.is_none() {
+            drop_inherited_modes(&mut lines, &versions);
         }
         lines.push(json!({"kind": "end", "formatVersion": FORMAT_VERSION, "count": lines.len()}));
         lines.iter().try_for_each(|line| out.rows([row_of(line)], || format!("{line}\n")))?;
@@ -126,6 +127,57 @@ pub(crate) fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
+/// The lines of all versions. Karapace inverts `deleted` in `/schemas`, so take both lists, and let
+/// the routes of each subject decide what is missing and what is soft-deleted.
+fn all_versions(session: &Session) -> Result<Versions> {
+    let (mut versions, live) = (list_versions(session, true)?, list_versions(session, false)?);
+    let mut live_places = BTreeSet::from_iter(live.keys().cloned());
+    versions.extend(live);
+    for subject in elements(&session.get("/subjects?deleted=true")?).iter().map(text) {
+        // The routes of an alias show the versions of another subject.
+        let config = optional(session.get(&scope_path("config", subject)))?.unwrap_or_default();
+        if !text(&config["alias"]).is_empty() {
+            continue;
+        }
+        let numbers = |query: &str| {
+            let listed =
+                optional(session.get(&subject_path(subject, &format!("/versions{query}"))));
+            let listed = listed?.unwrap_or_default();
+            anyhow::Ok(elements(&listed).iter().filter_map(Value::as_i64).collect_set())
+        };
+        let live_numbers = numbers("")?;
+        for number in numbers("?deleted=true")?.union(&live_numbers) {
+            let place = (subject.to_owned(), Some(*number));
+            if !versions.contains_key(&place) {
+                let path = subject_path(subject, &format!("/versions/{number}?deleted=true"));
+                let version = session.get(&path);
+                let version =
+                    version.with_context(|| format!("export version {number} of {subject}"));
+                versions.insert(place.clone(), version?);
+            }
+            match live_numbers.contains(number) {
+                true => live_places.insert(place),
+                false => live_places.remove(&place),
+            };
+        }
+    }
+    for (place, line) in &mut versions {
+        (line["kind"], line["deleted"]) = (json!("version"), json!(!live_places.contains(place)));
+    }
+    Ok(versions)
+}
+
+/// Karapace reports the global mode for every subject. An import would make that mode each
+/// subject's own, and the target's global mode would then have no effect.
+fn drop_inherited_modes(lines: &mut Vec<Value>, versions: &Versions) {
+    let modes = lines.iter().filter(|it| it["kind"] == "mode");
+    let modes = modes.map(|it| (text(&it["subject"]), &it["value"])).collect_map();
+    let is_global = |(subject, _): &(String, _)| modes.get(subject.as_str()) == modes.get("");
+    if versions.keys().all(is_global) {
+        lines.retain(|it| it["kind"] != "mode" || it["subject"] == "");
+    }
+}
+
 /// By subject and number. Unlike the routes of a subject, `/schemas` follows no alias.
 fn list_versions(session: &Session, includes_deleted: bool) -> Result<Versions> {
     let mut versions = Versions::new();
@@ -143,10 +195,14 @@ fn list_versions(session: &Session, includes_deleted: bool) -> Result<Versions> 
 }
 
 /// By the `:.NAME:` of each context. Another registry reveals it only beside an existing schema.
-fn highest_ids(session: &Session, versions: &Versions) -> Result<BTreeMap<String, Value>> {
-    if let Some(Value::Object(ids)) = optional(session.get("/v1/metadata/highest-ids"))? {
-        let scope = |context: String| format!(":{context}:").replace(":.:", "");
-        return Ok(ids.into_iter().map(|(context, id)| (scope(context), id)).collect_map());
+fn highest_ids(
+    session: &Session,
+    own_ids: Option<&Value>,
+    versions: &Versions,
+) -> Result<BTreeMap<String, Value>> {
+    if let Some(Value::Object(ids)) = own_ids {
+        let scope = |context: &str| format!(":{context}:").replace(":.:", "");
+        return Ok(ids.iter().map(|(context, id)| (scope(context), id.clone())).collect_map());
     }
     let known = versions.iter().map(|(place, it)| (context_of(&place.0), &it["id"])).collect_map();
     let ask = |(context, id): (&str, &Value)| {
