@@ -2,6 +2,7 @@
 
 import json
 import os
+import re
 import random
 import shutil
 import signal
@@ -167,6 +168,32 @@ def forward_securely(node):
     print("a change is forwarded over TLS with the credentials of its user")
 
 
+def limit_and_audit_users(node):
+    passwords = node.scratch / "users"
+    passwords.write_text("admin=first\nreader=first\n")
+    keys = {"klamm.rest.password.file": passwords, "klamm.rest.readonly.users": "reader"}
+    with Registry(node, "audited", keys | {"kafkastore.topic": "audited", "schema.registry.group.id": "audited"}) as registry:
+
+        def run(user, command, schema):
+            (node.scratch / "n.avsc").write_text(schema)
+            words = [node.klamm, "schemas", command, "--url", registry.url, "s", node.scratch / "n.avsc"]
+            done = subprocess.run(words, env=os.environ | {"KLAMM_SCHEMA_REGISTRY_USER": user}, capture_output=True, text=True)
+            return done.stdout + done.stderr
+
+        expect("a change", "id 1" in run("admin:first", "register", '"int"'), True)
+        expect("a known version", "id 1" in run("reader:first", "register", '"int"'), True)
+        expect("a check", "accepts" in run("reader:first", "check", '"long"'), True)
+        expect("a reader's change", "may only read" in run("reader:first", "register", '"long"'), True)
+        for line in ('"admin" from .* was made: register version 1 of "s"', '"reader" from .* was refused'):
+            until(line, lambda it=line: re.search(it, registry.output.read_text()))
+        passwords.write_text("admin=second\n")
+        until("the new password works", lambda: "accepts" in run("admin:second", "check", '"long"'))
+        passwords.write_text("")
+        until("the file is refused", lambda: "Unauthorized" in run("admin:first", "check", '"long"') and "users remain" in registry.output.read_text())
+        expect("the previous user", "accepts" in run("admin:second", "check", '"long"'), True)
+    print("changes are logged, a read-only user makes none, and an empty password file locks nobody out")
+
+
 def restore(klamm, scratch, is_overtaken):
     """The broker returns to a copy. Its log may then grow past the position of a paused instance."""
     level = {"schema.compatibility.level": "none"}
@@ -229,6 +256,7 @@ def check(klamm, scratch, count):
     use_a_slow_link(klamm, scratch / "distant")
     with Node(klamm, scratch, ["klamm"]) as node:
         forward_securely(node)
+        limit_and_audit_users(node)
         take_over(node)
         resume_a_former_writer(node)
         survive_faults(node, int(count))

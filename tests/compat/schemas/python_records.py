@@ -1,4 +1,4 @@
-"""Confluent's serializers against Klamm's tools and broker: python_records.py KLAMM SERVERS URL tools|validation"""
+"""Confluent's serializers against Klamm's tools and broker: python_records.py KLAMM SERVERS URL tools|contexts|validation"""
 
 import json
 import subprocess
@@ -84,6 +84,18 @@ def tools():
         assert CLIENT.get_versions(f"{topic}-value") == [1]
 
 
+def contexts():
+    """Each context counts its ids from 1, so the topic's subject must choose among them."""
+    for context, field in (("left", "page"), ("right", "account")):
+        schema = json.dumps({"type": "record", "name": "R", "fields": [{"name": field, "type": "string"}]})
+        serializer = AvroSerializer(SchemaRegistryClient({"url": f"{URL}/contexts/.{context}"}), schema)
+        record = encoded(serializer, context, {field: "a"})
+        assert record["value"][:5] == b"\0\0\0\0\1" and send(context, record) == [None]
+        theirs = AvroDeserializer(SchemaRegistryClient({"url": URL}))(record["value"], SerializationContext(context, MessageField.VALUE, []))
+        ours = klamm("avro-console-consumer", context, "--property", f"schema.registry.url={URL}", "--from-beginning", "--max-messages", "1")
+        assert json.loads(ours) == theirs == {field: "a"}
+
+
 def validation():
     def create(topic, *configs):
         klamm("topics", topic, "--create", *(word for it in configs for word in ("--config", it)))
@@ -125,4 +137,4 @@ def validation():
     assert send("keys", key) == [None]
 
 
-{"tools": tools, "validation": validation}[CHECK]()
+{"tools": tools, "contexts": contexts, "validation": validation}[CHECK]()

@@ -82,7 +82,7 @@ def example(node: ValidatingNode, registry: Registry, program: str) -> None:
 
 def check(klamm: str, scratch: Path, program: str) -> None:
     with ValidatingNode(klamm, scratch) as node, Registry(node, "registry", port=node.registry_port) as registry:
-        for part in ("tools", "validation"):
+        for part in ("tools", "contexts", "validation"):
             command = [client_python(), HERE / "python_records.py", klamm, node.addresses("PLAINTEXT"), registry.url, part]
             subprocess.run(command, cwd=scratch, check=True, timeout=SECONDS_MAX)
         outage_delays_only_new_ids(node, registry)

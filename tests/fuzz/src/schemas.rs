@@ -1,19 +1,25 @@
 //! The parsers, comparisons and decoders of Avro, Protobuf and JSON Schema.
 //!
 //! The input is a byte that selects the format, a schema, another schema and a payload, with 0xff
-//! between the last three. No input panics, and a canonical text parses to itself.
+//! between the last three. After the three formats, the byte selects binary Protobuf descriptors. No
+//! input panics, and a canonical text parses to itself.
 
+use base64::prelude::{BASE64_STANDARD, Engine};
 use schema_formats::avro::Branches;
 use schema_formats::{Format, Frame, Notation, Schema};
 
 pub fn run(input: &[u8]) {
     let Some((selector, rest)) = input.split_first() else { return };
-    let format = Format::ALL[usize::from(*selector) % Format::ALL.len()];
+    let textual = Format::ALL.get(usize::from(*selector) % (Format::ALL.len() + 1)).copied();
     let mut parts = rest.splitn(3, |byte| *byte == 0xff);
-    let mut parse = || parse(format, parts.next()?);
+    let mut parse = || match textual {
+        Some(format) => parse(format, parts.next()?),
+        None => parse(Format::Protobuf, BASE64_STANDARD.encode(parts.next()?).as_bytes()),
+    };
     let (Some(writer), reader) = (parse(), parse()) else { return };
     let reader = reader.as_ref().unwrap_or(&writer);
-    drop(reader.incompatibilities_with(&writer));
+    drop((reader.incompatibilities_with(&writer), reader.widened(&writer)));
+    drop((reader.renumbered(&[&writer]), writer.equivalence_key(), writer.json_references()));
     decode(&writer, reader, parts.next().unwrap_or_default());
 }
 

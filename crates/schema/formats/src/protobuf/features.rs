@@ -23,9 +23,12 @@ const DELIMITED: i32 = 2;
 pub(super) struct Features {
     /// The full names of the fields with implicit presence.
     pub(super) implicit: HashSet<String>,
-    /// By file: the path of a field, and the member of its declaration to set.
-    edits: HashMap<String, Vec<(Vec<i32>, &'static str, i32)>>,
+    /// By file.
+    edits: HashMap<String, Vec<Edit>>,
 }
+
+/// The path of a field, and the member of its declaration to set, with the new value.
+type Edit = (Vec<i32>, &'static str, i32);
 
 impl Features {
     /// `lowered` has the dialects of the lowered files, by name.

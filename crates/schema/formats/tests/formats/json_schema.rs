@@ -35,6 +35,17 @@ fn objects_are_open_unless_they_are_closed() {
 }
 
 #[test]
+fn annotations_do_not_affect_a_verdict() {
+    let schema = |note: &str| {
+        let branch =
+            |name: &str| json!({"required": [name], "description": note, "examples": [note]});
+        let text = json!({"oneOf": [branch("a"), branch("b")], "not": branch("c"), "title": note});
+        parse(Format::Json, &text.to_string())
+    };
+    assert_eq!(verdict(&schema("new"), &schema("old")), "");
+}
+
+#[test]
 fn constraints_may_only_be_widened() {
     let table = "
         {'type':'number'} | {'type':'integer'} |

@@ -1,6 +1,6 @@
 //! Protobuf: text, descriptors and verdicts.
 
-use schema_formats::{Dependency, Format, Schema};
+use schema_formats::{Dependency, Format, Notation, Payload, Schema};
 
 use crate::{check_verdicts, error, parse};
 
@@ -101,6 +101,43 @@ fn a_stored_schema_may_have_options_that_nothing_defines() {
 }
 
 #[test]
+fn editions_and_names_that_differ_only_in_json_are_accepted_with_their_data() {
+    for (text, json) in [
+        (
+            "syntax = 'proto3'; message M { string _id = 1; string id = 2; }",
+            r#"{"_id":"a","id":"b"}"#,
+        ),
+        ("syntax = 'proto3'; message M { int32 a_b = 1; int32 ab = 2; }", r#"{"a_b":1,"ab":0}"#),
+        ("edition = '2023'; message M { int32 set = 1; int32 unset = 2; }", r#"{"set":0}"#),
+        ("edition = '2024'; message M { repeated int32 a = 1; reserved b; }", r#"{"a":[1]}"#),
+    ] {
+        let (schema, mut bytes) = (parse(Format::Protobuf, text), Vec::new());
+        assert_eq!(parse(Format::Protobuf, schema.text()).text(), schema.text());
+        schema.encode_json(&[], json, &mut bytes).unwrap();
+        let payload = Payload { message: Vec::new(), bytes: &bytes };
+        assert_eq!(schema.to_json(&payload, Notation::Plain).unwrap(), json, "{text}");
+    }
+}
+
+#[test]
+fn an_any_of_an_unknown_type_is_printed_and_parsed_again() {
+    let text = "syntax = 'proto3'; import 'google/protobuf/any.proto';
+                message M { google.protobuf.Any any = 1; }";
+    let (schema, original) = (parse(Format::Protobuf, text), b"\x0a\x08\x0a\x03a/B\x12\x01\x07");
+    let payload = Payload { message: Vec::new(), bytes: original };
+    let (json, mut bytes) = (schema.to_json(&payload, Notation::Standard).unwrap(), Vec::new());
+    schema.encode_json(&[], &json, &mut bytes).unwrap();
+    assert_eq!(bytes, original);
+}
+
+#[test]
+fn a_dropped_field_leaves_its_message_declared() {
+    let of = |body| parse(Format::Protobuf, &format!("syntax = 'proto3'; message M {{ {body} }}"));
+    let earlier = of("int32 id = 1; N amount = 2; message N {}");
+    assert_eq!(crate::verdict(&of("int32 id = 1;").renumbered(&[&earlier]).unwrap(), &earlier), "");
+}
+
+#[test]
 fn fields_are_compared_by_number() {
     let table = "
         int64 x = 1; bytes y = 2; | bool a = 1; string b = 2; int32 c = 3; |
@@ -119,6 +156,8 @@ fn fields_are_compared_by_number() {
         oneof o { int32 a = 1; int32 b = 2; } | oneof o { int32 a = 1; } int32 b = 2; | \
             FIELD_MOVED_TO_EXISTING_ONEOF /M.o
         oneof o { int32 a = 1; } | oneof o { int32 a = 1; int32 b = 2; } | ONEOF_FIELD_REMOVED /M.b
+        map<string, M> a = 1; | \
+            repeated AEntry a = 1; message AEntry { string key = 1; M value = 2; } |
         | optional int32 a = 1; |";
     check_verdicts(
         Format::Protobuf,

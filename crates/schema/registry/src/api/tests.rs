@@ -317,6 +317,27 @@ fn a_guid_depends_on_the_targets_of_references() {
 }
 
 #[test]
+fn inherited_schemas_are_found_in_their_clients_form_and_get_new_versions() {
+    let mut it = Harness::default();
+    let proto = |body| format!("syntax = 'proto3'; message M {{ {body} }}");
+    let faulty =
+        r#"{"type":"record","name":"R","fields":[{"name":"a","type":"int","default":null}]}"#;
+    let entries = proto("repeated AEntry a = 1; message AEntry { string key = 1; M value = 2; }");
+    for (id, subject, kind, schema) in [(1, "p", "PROTOBUF", &*entries), (2, "a", "AVRO", faulty)] {
+        let key = json!({"keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1});
+        let value = json!({"subject": subject, "version": 1, "id": id, "schemaType": kind});
+        let value = with(value, json!({"schema": schema}));
+        it.append_foreign(&key.to_string(), value).unwrap();
+    }
+    let map = json!({"schemaType": "PROTOBUF", "schema": proto("map<string, M> a = 1;")});
+    assert_eq!(it.send("POST /subjects/p", map)["id"], 1);
+    let next =
+        json!({"schema": faulty.replace("}]", r#"},{"name":"b","type":"int","default":0}]"#)});
+    assert_eq!(it.register("a", next.clone()), json!([3, 2]));
+    assert_eq!(it.register("new", next), 42201);
+}
+
+#[test]
 fn keys_are_confluents() {
     let mut it = Harness::default();
     it.register(":.c:ü\"", avro(""));
