@@ -24,6 +24,7 @@ mod limits;
 mod protobuf;
 pub mod references;
 mod varint;
+mod widening;
 
 use std::fmt;
 

@@ -157,6 +157,34 @@ impl Api {
         })
     }
 
+    /// Finds or registers a wider form of a schema that the registry has refused with `conflict`.
+    pub(crate) async fn register_widened(
+        &self,
+        subject: &str,
+        own: &Definition,
+        normalizes: bool,
+        mut conflict: Error,
+    ) -> Result<(Described, Definition)> {
+        let history = self.history(subject).await?;
+        // After a restart, a record may need a form that was derived from an older version.
+        let existing = history.iter().map(|earlier| (earlier, false));
+        for (earlier, may_register) in existing.chain(history.first().map(|latest| (latest, true)))
+        {
+            let Some(wider) = own.widened(earlier) else { continue };
+            match self.find_or_register(subject, &wider, (may_register, normalizes)).await {
+                Ok(found) => return Ok((found, wider)),
+                Err(error) if error.is_conflict => conflict = error,
+                Err(error) if error.kind() == ErrorKind::Refused && !may_register => {}
+                Err(error) => return Err(error),
+            }
+        }
+        Err(Error::refused(format!(
+            "{conflict}. If the consumers of {subject} can handle this change, send \
+             {{\"compatibility\": \"NONE\"}} to the registry with PUT /config/{subject}, and \
+             restore the level once the task has continued"
+        )))
+    }
+
     /// Parses a schema of a response, with its references.
     pub(crate) async fn definition_of(&self, described: &Described) -> Result<Definition> {
         let (text, references) = (described.text()?, described.references()?);

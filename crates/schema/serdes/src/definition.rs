@@ -16,6 +16,7 @@ pub struct Definition {
     file: Shared,
     pub(crate) message: Vec<usize>,
     pub(crate) adopts_numbers: bool,
+    pub(crate) may_widen: bool,
 }
 
 /// The use of another schema.
@@ -66,6 +67,16 @@ impl Definition {
         Self::parse_with(format, text, &[], Vec::new())
     }
 
+    /// Parses a schema that [`Self::parse`] has refused, as [`Self::parse_tolerantly`] does.
+    /// `fault` is the error for a subject without versions.
+    ///
+    /// # Errors
+    /// `fault`, when no registry would accept the schema.
+    pub fn parse_faulty(format: Format, text: &str, fault: Error) -> Result<Self> {
+        let schema = Schema::parse_stored(format, text, &[]).map_err(|_| fault.clone())?;
+        Ok(Self::with_fault(schema, Vec::new(), Some(fault)))
+    }
+
     /// The file of a Protobuf message, with its imports.
     ///
     /// # Errors
@@ -93,6 +104,13 @@ impl Definition {
     #[must_use]
     pub fn adopting_numbers(self) -> Self {
         Self { adopts_numbers: true, ..self }
+    }
+
+    /// For a generated schema without references: if the registry refuses it as incompatible,
+    /// records are written with a wider one; see [`Schema::widened`].
+    #[must_use]
+    pub fn widening(self) -> Self {
+        Self { may_widen: true, ..self }
     }
 
     /// The parsed schema.
@@ -134,7 +152,7 @@ impl Definition {
         let mut hasher = DefaultHasher::new();
         (schema.text(), &references).hash(&mut hasher);
         let file = Shared(Arc::new(File { schema, references, fault, hash: hasher.finish() }));
-        Self { file, message: Vec::new(), adopts_numbers: false }
+        Self { file, message: Vec::new(), adopts_numbers: false, may_widen: false }
     }
 
     pub(crate) fn fault(&self) -> Option<&Error> {
@@ -145,8 +163,13 @@ impl Definition {
         let schema = self.schema().renumbered(&Vec::from_iter(earlier.iter().map(Self::schema)));
         Ok(Self {
             message: self.message.clone(),
+            may_widen: self.may_widen,
             ..Self::new(schema.map_err(invalid)?, Vec::new())
         })
+    }
+
+    pub(crate) fn widened(&self, earlier: &Self) -> Option<Self> {
+        Some(Self::new(self.schema().widened(earlier.schema())?, Vec::new()))
     }
 
     pub(crate) fn references(&self) -> &[Reference] {

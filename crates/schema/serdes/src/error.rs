@@ -17,6 +17,8 @@ pub struct Error {
     message: String,
     /// The key that the cache lacks.
     pub(crate) lookup: Option<Arc<dyn Any + Send + Sync>>,
+    /// Whether the registry has refused a schema as incompatible.
+    pub(crate) is_conflict: bool,
 }
 
 /// The category of an [`Error`].
@@ -40,7 +42,7 @@ pub enum ErrorKind {
 impl Error {
     /// An error of this kind.
     pub fn new(kind: ErrorKind, message: impl Display) -> Self {
-        Self { kind, message: message.to_string(), lookup: None }
+        Self { kind, message: message.to_string(), lookup: None, is_conflict: false }
     }
 
     pub(crate) fn config(message: impl Display) -> Self {

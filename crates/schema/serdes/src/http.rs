@@ -110,7 +110,10 @@ fn interpret(response: &RestResponse) -> Result<Option<Value>> {
         (200, _) if body.is_some() => Ok(body),
         (404, Some(code)) if NOT_FOUND.contains(&code) => Ok(None),
         (401 | 403, _) | (400 | 404 | 409 | 413 | 422, Some(_)) => {
-            Err(Error::refused(format!("the schema registry has refused a request: {}", message())))
+            let mut error =
+                Error::refused(format!("the schema registry has refused a request: {}", message()));
+            error.is_conflict = response.status.as_u16() == 409;
+            Err(error)
         }
         _ => Err(Error::new(ErrorKind::Unavailable, message())),
     }

@@ -267,11 +267,17 @@ impl Registry {
         let (described, number) = match (settings.choice, own) {
             (Choice::Register | Choice::Existing, Some(own)) => {
                 let options = (settings.choice == Choice::Register, settings.normalizes);
-                let found = api.find_or_register(&subject?, own, options).await?;
+                let subject = subject?;
+                let (found, own) = match api.find_or_register(&subject, own, options).await {
+                    Err(error) if error.is_conflict && own.may_widen => {
+                        Box::pin(api.register_widened(&subject, own, options.1, error)).await?
+                    }
+                    found => (found?, own.clone()),
+                };
                 let id = if uses_header { found.guid()? } else { found.number()? };
                 // Normalization may reorder the messages of a file.
                 if !settings.normalizes {
-                    return Ok(Writer { id, definition: own.clone() });
+                    return Ok(Writer { id, definition: own });
                 }
                 let number = found.number()?;
                 (api.by_id(number, hint.as_deref()).await?, number)
