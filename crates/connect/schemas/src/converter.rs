@@ -3,18 +3,17 @@
 use std::collections::HashMap;
 use std::marker::PhantomData;
 
-use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Value};
+use connect_api::data::{Schema, SchemaAndValue, SchemaCache};
 use connect_api::{
     Bytes, ConfigMap, Converter, ConverterRole, Error, Preparation, RawHeader, Result,
 };
 use schema::formats::DataError;
-use schema::{Definition, Encode, ErrorKind, Format, Opened, Part, Registry, SchemaId};
+use schema::{Definition, Encode, ErrorKind, Format, Opened, Part, Registry};
 
+use crate::extra::{ExtendedSchemas, Extra};
 use crate::options::Options;
 
 const READ_SCHEMA_COUNT_MAX: usize = 1000;
-/// The nesting of a schema that is read.
-pub(crate) const DEPTH_MAX: usize = 100;
 
 pub(crate) type Converted<T> = Result<T, DataError>;
 
@@ -39,7 +38,14 @@ pub(crate) trait Mapping: Send + 'static {
 
     fn connect_schema(options: Options, writer: &Definition) -> Converted<Option<Schema>>;
 
-    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value>;
+    /// Reads a record whose Connect schema is `schema`. The values that the result lacks go to
+    /// `extra`.
+    fn read(
+        options: Options,
+        schema: Option<Schema>,
+        opened: &Opened<'_>,
+        extra: &mut Extra,
+    ) -> Converted<SchemaAndValue>;
 }
 
 pub(crate) struct SchemaConverter<M> {
@@ -48,8 +54,9 @@ pub(crate) struct SchemaConverter<M> {
     options: Options,
     written: SchemaCache<Definition>,
     schemaless: Option<Definition>,
-    /// By id and Protobuf message. A full cache is emptied.
-    read: HashMap<(SchemaId, Vec<usize>), Option<Schema>>,
+    /// A full cache is emptied. An id would not do as the key, because each context has its own.
+    read: HashMap<Definition, Option<Schema>>,
+    extended: ExtendedSchemas,
     /// The cache miss of the last conversion, or the reason why its schema cannot be converted.
     pending: Option<schema::Error>,
     mapping: PhantomData<M>,
@@ -74,6 +81,7 @@ impl<M: Mapping> SchemaConverter<M> {
             written: SchemaCache::default(),
             schemaless: None,
             read: HashMap::new(),
+            extended: ExtendedSchemas::default(),
             pending: None,
             mapping: PhantomData,
         })
@@ -81,10 +89,18 @@ impl<M: Mapping> SchemaConverter<M> {
 
     fn definition(&mut self, schema: Option<&Schema>) -> Result<Definition> {
         let derive = || {
-            let text = M::schema_text(self.options, schema).map_err(invalid)?;
-            let parsed = Definition::parse(M::FORMAT, &text).map_err(|error| {
-                Error::data(format!("{error}; scrub.invalid.names=true replaces invalid names"))
-            })?;
+            let text_with = |options| M::schema_text(options, schema).map_err(|it| it.to_string());
+            let parse = |options| {
+                Definition::parse(M::FORMAT, &text_with(options)?).map_err(|it| it.to_string())
+            };
+            let parsed = parse(self.options).or_else(|error| {
+                let needs_scrubbing = parse(Options { scrubs_names: true, ..self.options }).is_ok();
+                let advice = if needs_scrubbing { "; set scrub.invalid.names=true" } else { "" };
+                let error = schema::Error::new(ErrorKind::Config, format!("{error}{advice}"));
+                let text = text_with(self.options).map_err(|_| error.clone())?;
+                Definition::parse_faulty(M::FORMAT, &text, error)
+            });
+            let parsed = parsed.map_err(|error| Error::data(error.to_string()))?.widening();
             Ok(if schema.is_some_and(M::adopts_numbers) {
                 parsed.adopting_numbers()
             } else {
@@ -146,26 +162,28 @@ impl<M: Mapping> Converter for SchemaConverter<M> {
 
     fn decode_with_headers(
         &mut self,
-        _: &str,
+        topic: &str,
         bytes: Option<&Bytes>,
         headers: &[RawHeader],
     ) -> Result<SchemaAndValue> {
         let Some(bytes) = bytes else { return Ok(SchemaAndValue::NULL) };
-        let opened =
-            self.registry.open(bytes, self.part.id_in(headers)).map_err(|it| self.note(it))?;
-        let key = (opened.id(), opened.payload.message.clone());
-        let schema = match self.read.get(&key) {
+        let opened = self.registry.open_in((topic, self.part), bytes, self.part.id_in(headers));
+        let opened = opened.map_err(|it| self.note(it))?;
+        let (definition, options) = (opened.definition(), self.options);
+        let schema = match self.read.get(&definition) {
             Some(schema) => schema.clone(),
             None => {
-                let schema = M::connect_schema(self.options, &opened.definition());
+                let schema = contained(|| M::connect_schema(options, &definition));
                 let schema = schema.map_err(|it| self.note(unconvertible(it)))?;
                 if self.read.len() >= READ_SCHEMA_COUNT_MAX {
                     self.read.clear();
                 }
-                self.read.entry(key).or_insert(schema).clone()
+                self.read.entry(definition).or_insert(schema).clone()
             }
         };
-        Ok(SchemaAndValue { value: M::read(schema.as_ref(), &opened).map_err(invalid)?, schema })
+        let mut extra = Extra::default();
+        let data = contained(|| M::read(options, schema, &opened, &mut extra)).map_err(invalid)?;
+        self.extended.attach(data, extra)
     }
 
     fn take_preparation(&mut self) -> Option<Preparation> {
@@ -207,6 +225,6 @@ pub(crate) fn mismatch() -> DataError {
     DataError::new("the value does not have the type of its schema")
 }
 
-pub(crate) fn recursive() -> DataError {
-    DataError::new("Connect has no schema for a type that is recursive, or nested this deeply")
+fn contained<T>(read: impl FnOnce() -> Converted<T>) -> Converted<T> {
+    protocol::panics::contain(read)?
 }

@@ -10,8 +10,10 @@
 
 mod avro;
 mod converter;
+mod extra;
 mod json;
 mod logical;
+mod nesting;
 mod options;
 mod protobuf;
 #[cfg(test)]

@@ -39,7 +39,7 @@ const FLAGS: [(&str, Option<Format>, &str, &str); 7] = [
     (
         "use.optional.for.nonrequired",
         Some(Format::Json),
-        "false",
+        "true",
         "Whether a property is optional unless it is required.",
     ),
     (
@@ -83,6 +83,8 @@ pub(crate) struct Options {
     pub(crate) is_enhanced: bool,
     pub(crate) is_open: bool,
     pub(crate) is_optional_by_default: bool,
+    /// Whether that also holds for a property with a default or a `connect.index`.
+    pub(crate) is_always_optional: bool,
     pub(crate) has_presence: bool,
     pub(crate) has_numeric_decimals: bool,
 }
@@ -128,6 +130,7 @@ impl Options {
             is_enhanced,
             is_open,
             is_optional_by_default,
+            is_always_optional: is("use.optional.for.nonrequired", "true"),
             has_presence,
             has_numeric_decimals: is("decimal.format", "numeric"),
         })

@@ -14,3 +14,7 @@ pub use bytestring::ByteString as Text;
 pub use cache::SchemaCache;
 pub use schema::{Field, LogicalType, Schema, SchemaBuilder, Type};
 pub use value::{SchemaAndValue, Struct, Value};
+
+/// The field that a converter adds to a struct for the values that the other fields cannot hold.
+/// Only a record with such values has it. It is the text of a JSON object, keyed by JSON pointers.
+pub const EXTRA_FIELD: &str = "_klamm_extra";

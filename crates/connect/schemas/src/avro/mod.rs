@@ -3,11 +3,12 @@
 mod read;
 mod write;
 
-use connect_api::data::{Schema, SchemaAndValue, Value};
+use connect_api::data::{Schema, SchemaAndValue};
 use schema::formats::avro::Branches;
 use schema::{Definition, Format, Opened};
 
 use crate::converter::{Converted, Mapping};
+use crate::extra::Extra;
 use crate::options::Options;
 
 const NAMESPACE: &str = "io.confluent.connect.avro";
@@ -50,9 +51,15 @@ impl Mapping for AvroMapping {
         read::schema(options, writer.schema().avro()?)
     }
 
-    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value> {
+    fn read(
+        _: Options,
+        schema: Option<Schema>,
+        opened: &Opened<'_>,
+        _: &mut Extra,
+    ) -> Converted<SchemaAndValue> {
         let writer = opened.schema().avro()?;
-        read::value(schema, writer.decode(opened.payload.bytes, writer, Branches::Ambiguous)?)
+        let data = writer.decode(opened.payload.bytes, writer, Branches::Ambiguous)?;
+        Ok(SchemaAndValue { value: read::value(schema.as_ref(), data)?, schema })
     }
 }
 

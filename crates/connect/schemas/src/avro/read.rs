@@ -4,15 +4,16 @@ use std::collections::HashMap;
 
 use connect_api::data::{Field, Schema, SchemaBuilder, Struct, Type, Value};
 use schema::formats::avro::{AvroSchema, Kind, Node, NodeId, Value as Avro};
-use schema::formats::{DataError, Json};
+use schema::formats::{Json, Notation};
 
 use super::{
     ANYTHING, ENUM, HAS_FIELD_DEFAULT, MAP_ENTRY, PRECISION, PRECISION_DEFAULT, RECORD_DOC,
 };
 use super::{UNION, UNNAMED, parameter_of};
-use crate::converter::{Converted, DEPTH_MAX, mismatch, recursive};
-use crate::json::with_parameters;
+use crate::converter::{Converted, mismatch};
+use crate::json::{free_form, is_free_form, with_parameters};
 use crate::logical::{binary, integer, integer_type, parts};
+use crate::nesting::Nesting;
 use crate::options::Options;
 
 struct Reader<'a> {
@@ -20,14 +21,14 @@ struct Reader<'a> {
     avro: &'a AvroSchema,
     /// A named type is converted once, however often it is used.
     converted: HashMap<NodeId, SchemaBuilder>,
-    depth: usize,
+    records: Nesting<NodeId>,
 }
 
 pub(super) fn schema(options: Options, avro: &AvroSchema) -> Converted<Option<Schema>> {
     if avro.node(avro.root()).name() == ANYTHING {
         return Ok(None);
     }
-    let mut reader = Reader { options, avro, converted: HashMap::new(), depth: 0 };
+    let mut reader = Reader { options, avro, converted: HashMap::new(), records: Nesting::new() };
     Ok(Some(reader.convert(avro.root())?.build()))
 }
 
@@ -35,13 +36,17 @@ impl Reader<'_> {
     fn convert(&mut self, id: NodeId) -> Converted<SchemaBuilder> {
         if let Some(builder) = self.converted.get(&id) {
             return Ok(builder.clone());
-        } else if self.depth == DEPTH_MAX {
-            return Err(recursive());
         }
-        self.depth += 1;
-        let builder = self.convert_kind(self.avro.node(id))?;
-        self.depth -= 1;
-        let builder = self.with_metadata(builder, id)?;
+        let node = self.avro.node(id);
+        let is_record = matches!(node.kind, Kind::Record { .. });
+        if is_record && !self.records.enter(id) {
+            return Ok(free_form("object"));
+        }
+        let builder = self.convert_kind(node)?;
+        let builder = match is_record && self.records.leave() && !self.records.is_empty() {
+            true => free_form("object"),
+            false => self.with_metadata(builder, id),
+        };
         Ok(self.converted.entry(id).or_insert(builder).clone())
     }
 
@@ -75,7 +80,8 @@ impl Reader<'_> {
             }
             (Kind::Record { fields, .. }, _) => return self.record(node, fields),
             (Kind::Union(branches), _) => return self.union(branches),
-            _ => return Err(DataError::new("Connect has no schema for null outside of a union")),
+            // Connect has no type for null alone.
+            _ => return Ok(Schema::builder(Type::String).optional()),
         };
         Ok(Schema::builder(kind))
     }
@@ -91,10 +97,11 @@ impl Reader<'_> {
             // As in `AvroData`, that of a union is left out: it would replace each null.
             let is_union = matches!(self.avro.node(field.node).kind, Kind::Union(_));
             if let Some(default) = field.default.as_ref().filter(|_| !is_union) {
-                if builder.default.is_null() {
+                let had_default = !builder.default.is_null();
+                builder = self.with_default(builder, field.node, default);
+                if !had_default && !builder.default.is_null() {
                     builder = builder.parameter(HAS_FIELD_DEFAULT, "true");
                 }
-                builder = self.with_default(builder, field.node, default)?;
             }
             converted.push(Field::new(field.name.as_str(), builder.build()));
         }
@@ -122,16 +129,14 @@ impl Reader<'_> {
             return Ok(self.convert(only)?.optional());
         }
         let mut fields: Vec<Field> = Vec::new();
+        let mut name_counts = HashMap::<&str, usize>::new();
+        types
+            .iter()
+            .for_each(|id| *name_counts.entry(avro.node(*id).simple_name()).or_default() += 1);
         for id in types {
             let node = avro.node(id);
-            let name =
-                if self.options.is_enhanced { node.name() } else { node.simple_name().into() };
-            if fields.iter().any(|it| it.name == name) {
-                let advice = "set enhanced.avro.schema.support=true";
-                return Err(DataError::new(format!(
-                    "a union has two types named {name}; {advice}"
-                )));
-            }
+            let needs_namespace = self.options.is_enhanced || name_counts[node.simple_name()] > 1;
+            let name = if needs_namespace { node.name() } else { node.simple_name().into() };
             fields.push(Field::new(name, self.convert(id)?.optional().build()));
         }
         Ok(SchemaBuilder { is_optional, ..Schema::builder(Type::Struct(fields)).name(UNION) })
@@ -158,7 +163,7 @@ impl Reader<'_> {
         builder
     }
 
-    fn with_metadata(&self, mut builder: SchemaBuilder, id: NodeId) -> Converted<SchemaBuilder> {
+    fn with_metadata(&self, mut builder: SchemaBuilder, id: NodeId) -> SchemaBuilder {
         let node = self.avro.node(id);
         let text = |name| node.property(name).and_then(Json::as_str);
         if self.options.has_metadata {
@@ -181,18 +186,17 @@ impl Reader<'_> {
             builder.name.or(text("connect.name").map(str::to_owned).or(own).map(Into::into));
         match node.property("connect.default") {
             Some(default) => self.with_default(builder, id, default),
-            None => Ok(builder),
+            None => builder,
         }
     }
 
-    fn with_default(
-        &self,
-        builder: SchemaBuilder,
-        id: NodeId,
-        default: &Json,
-    ) -> Converted<SchemaBuilder> {
-        let default = value(Some(&builder.clone().build()), self.avro.default_value(id, default)?)?;
-        Ok(builder.default_value(default))
+    /// As in Confluent's converter, a default that is not of its type is ignored.
+    fn with_default(&self, builder: SchemaBuilder, id: NodeId, default: &Json) -> SchemaBuilder {
+        let default = self.avro.default_value(id, default);
+        match default.and_then(|it| value(Some(&builder.clone().build()), it)) {
+            Ok(default) => builder.default_value(default),
+            Err(_) => builder,
+        }
     }
 }
 
@@ -233,6 +237,9 @@ fn typed(schema: &Schema, data: Avro<'_>) -> Converted<Value> {
         Avro::Bytes(bytes) | Avro::Decimal(bytes, _) => binary(schema, &bytes),
         Avro::Array(entries) if keys.is_some() => map_of_entries(Some(schema), entries),
         Avro::Array(elements) => array(items, elements),
+        Avro::Object(_) if is_free_form(schema) => {
+            Ok(data.to_json(Notation::Plain).to_string().into())
+        }
         Avro::Object(members) if keys.is_some() => {
             let entries = members
                 .into_iter()

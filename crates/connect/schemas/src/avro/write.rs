@@ -50,7 +50,10 @@ impl Writer {
     }
 
     fn required(&mut self, schema: &Schema) -> Converted<Json> {
-        let identity = SchemaBuilder { is_optional: false, ..schema.to_builder() };
+        // A record is the same type in fields with different defaults.
+        let mut identity =
+            SchemaBuilder { is_optional: false, default: Value::Null, ..schema.to_builder() };
+        identity.parameters.retain(|it| it.0 != HAS_FIELD_DEFAULT);
         let enumeration = schema.parameter_value(ENUM).filter(|_| self.options.is_enhanced);
         // An enum is the same type in fields with different defaults.
         let is_same =
@@ -97,7 +100,9 @@ impl Writer {
 
     fn with_metadata(&self, json: Object, schema: &Schema) -> Converted<Object> {
         let parameters = schema.parameters.iter().filter(|it| it.0 != HAS_FIELD_DEFAULT);
-        let is_own_default = schema.parameter_value(HAS_FIELD_DEFAULT).is_none();
+        // The default of a record type would replace the nulls of other fields with that type.
+        let is_own_default = schema.parameter_value(HAS_FIELD_DEFAULT).is_none()
+            && !matches!(schema.kind, Type::Struct(_));
         Ok(json
             .with("connect.doc", schema.doc.as_deref().map(Json::text))
             .with("connect.version", schema.version.map(number))

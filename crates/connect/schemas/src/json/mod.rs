@@ -1,22 +1,27 @@
 //! JSON Schema, with the `connect.*` keywords of Confluent's converter. Also the JSON objects from
 //! which Avro's schemas are built.
 
+mod composition;
 mod read;
+mod values;
 mod write;
 
 use std::fmt::Display;
 
-use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Value};
+use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type};
 use schema::formats::{DataError, Json};
 use schema::{Definition, Format, Opened};
 
-use crate::converter::{Converted, Mapping};
+use crate::converter::{Converted, Mapping, mismatch};
+use crate::extra::Extra;
 use crate::options::Options;
 
 /// The struct with an optional field for each alternative.
 const ONE_OF: &str = "io.confluent.connect.json.OneOf";
 /// The parameter of a string that holds JSON of any shape: `object`, `array` or `any`.
 const FREE_FORM: &str = "klamm.json.text";
+/// The parameter with the only value of a schema, as JSON. It tells alternatives apart.
+const CONSTANT: &str = "klamm.json.const";
 
 pub(crate) struct JsonMapping;
 
@@ -43,13 +48,53 @@ impl Mapping for JsonMapping {
     }
 
     fn connect_schema(options: Options, writer: &Definition) -> Converted<Option<Schema>> {
-        read::schema(options, writer.schema().json_documents()?)
+        let documents = writer.schema().json_documents()?;
+        let root = &documents.last().ok_or_else(mismatch)?.1;
+        Ok(read::schema(options, &writer.schema().json_references()?, root))
     }
 
-    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value> {
+    fn read(
+        options: Options,
+        schema: Option<Schema>,
+        opened: &Opened<'_>,
+        extra: &mut Extra,
+    ) -> Converted<SchemaAndValue> {
         let text = str::from_utf8(opened.payload.bytes).map_err(DataError::new)?;
-        read::value(schema, &text.parse().map_err(DataError::new)?)
+        let json = text.parse().map_err(DataError::new)?;
+        let Some(schema) = schema else {
+            return Ok(SchemaAndValue::schemaless(values::schemaless(&json)));
+        };
+        // A converter writes null in a field with a default only if its user wants that kept.
+        let keeps_nulls =
+            || !options.keeps_null && !opened.schema().text().contains("connect.index");
+        let mut reader = values::Reader::strict(extra, &keeps_nulls);
+        let error = match reader.value(&schema, &json) {
+            Ok(value) => return Ok(SchemaAndValue::new(schema, value)),
+            Err(error) => error,
+        };
+        // Validation is slow, so it only tells an invalid record from one that Connect cannot type.
+        let is_refused = reader.has_missed_a_value && !options.is_optional_by_default;
+        if is_refused || opened.schema().validate(&opened.payload).is_err() {
+            return Err(error);
+        }
+        Ok(match reader.lenient().root(&schema, &json) {
+            Ok(value) => SchemaAndValue::new(schema, value),
+            Err(_) => {
+                *extra = Extra::default();
+                SchemaAndValue::new(free_form("any").build(), json.to_string())
+            }
+        })
     }
+}
+
+/// The schema of JSON text whose shape is `object`, `array` or `any`. Sinks know its name.
+pub(crate) fn free_form(shape: &str) -> SchemaBuilder {
+    Schema::builder(Type::String).name("io.debezium.data.Json").parameter(FREE_FORM, shape)
+}
+
+/// Whether the schema is for JSON text. Only valid where the data is not a string.
+pub(crate) fn is_free_form(schema: &Schema) -> bool {
+    matches!(schema.kind, Type::String)
 }
 
 impl Object {

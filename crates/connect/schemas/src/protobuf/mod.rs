@@ -1,15 +1,17 @@
 //! Protobuf. Connect's names and parameters are in Confluent's `field_meta` and `message_meta`.
 
 mod read;
+mod values;
 mod write;
 
-use connect_api::data::{Schema, SchemaAndValue, Value};
+use connect_api::data::{Schema, SchemaAndValue};
 use schema::formats::DataError;
 use schema::prost_reflect::DynamicMessage;
 use schema::prost_reflect::prost::Message;
 use schema::{Definition, Format, Opened};
 
 use crate::converter::{Converted, Mapping};
+use crate::extra::Extra;
 use crate::options::Options;
 
 // The messages of the logical types.
@@ -48,10 +50,17 @@ impl Mapping for ProtobufMapping {
         read::schema(&writer.schema().message(writer.message())?).map(Some)
     }
 
-    fn read(schema: Option<&Schema>, opened: &Opened<'_>) -> Converted<Value> {
+    fn read(
+        _: Options,
+        schema: Option<Schema>,
+        opened: &Opened<'_>,
+        extra: &mut Extra,
+    ) -> Converted<SchemaAndValue> {
         let descriptor = opened.schema().message(&opened.payload.message)?;
         let message =
             DynamicMessage::decode(descriptor, opened.payload.bytes).map_err(DataError::new)?;
-        schema.map_or(Ok(Value::Null), |schema| read::message(schema, &message))
+        let Some(own) = &schema else { return Ok(SchemaAndValue::NULL) };
+        let value = values::Reader { file: opened.schema() }.message(own, &message, extra)?;
+        Ok(SchemaAndValue { schema, value })
     }
 }

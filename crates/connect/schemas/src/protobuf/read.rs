@@ -3,28 +3,26 @@
 
 use std::collections::{BTreeMap, HashMap};
 
-use connect_api::data::logical::decimal_from_bytes;
-use connect_api::data::{Field, Schema, SchemaBuilder, Struct, Type, Value};
-use connect_api::drops;
-use java::calendar::{MS_PER_DAY, day_of_date};
-use schema::formats::DataError;
+use connect_api::data::{Field, Schema, SchemaBuilder, Type};
 use schema::prost_reflect::{
-    DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, ReflectMessage, Value as Proto,
+    DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value as Proto,
 };
 
-use super::{DATE, DECIMAL, NANOSECONDS_PER_MS, TAG, TIME, TIMESTAMP};
-use crate::converter::{Converted, DEPTH_MAX, mismatch, recursive};
-use crate::logical::{integer, integer_type, parts};
+use super::{DATE, DECIMAL, TAG, TIME, TIMESTAMP};
+use crate::converter::Converted;
+use crate::json::free_form;
+use crate::logical::integer_type;
+use crate::nesting::Nesting;
 
-#[derive(Default)]
 struct Reader {
     /// A message is converted once, however often it is used.
     converted: HashMap<String, SchemaBuilder>,
-    depth: usize,
+    messages: Nesting<MessageDescriptor>,
 }
 
 pub(super) fn schema(descriptor: &MessageDescriptor) -> Converted<Schema> {
-    Ok(Reader::default().message(descriptor)?.build())
+    let mut reader = Reader { converted: HashMap::new(), messages: Nesting::new() };
+    Ok(reader.message(descriptor)?.build())
 }
 
 impl Reader {
@@ -36,15 +34,23 @@ impl Reader {
             (DATE, _) => return Ok(Schema::date()),
             (TIME, _) => return Ok(Schema::time()),
             (TIMESTAMP, _) => return Ok(Schema::timestamp()),
-            _ if self.depth == DEPTH_MAX => return Err(recursive()),
-            _ => self.depth += 1,
+            (
+                "google.protobuf.Struct" | "google.protobuf.Value" | "google.protobuf.ListValue",
+                _,
+            ) => {
+                return Ok(free_form("any"));
+            }
+            _ if !self.messages.enter(descriptor.clone()) => return Ok(free_form("any")),
+            _ => {}
         }
         let fields = descriptor
             .fields()
             .map(|it| self.field(&it).map_err(|error| error.in_field(it.name())));
         let builder = Schema::builder(Type::Struct(fields.collect::<Converted<_>>()?)).name(name);
-        self.depth -= 1;
-        let builder = with_meta(builder, &descriptor.options(), "confluent.message_meta");
+        let builder = match self.messages.leave() && !self.messages.is_empty() {
+            true => free_form("any"),
+            false => with_meta(builder, &descriptor.options(), "confluent.message_meta"),
+        };
         Ok(self.converted.entry(name.to_owned()).or_insert(builder).clone())
     }
 
@@ -104,76 +110,4 @@ fn with_meta(mut builder: SchemaBuilder, options: &DynamicMessage, name: &str) -
         }
     }
     builder
-}
-
-pub(super) fn message(schema: &Schema, data: &DynamicMessage) -> Converted<Value> {
-    let descriptor = data.descriptor();
-    let number = |number| {
-        let field = data.get_field_by_number(number);
-        field.and_then(|it| it.as_i64().or(it.as_i32().map(i64::from))).unwrap_or_default()
-    };
-    let out_of_range = || DataError::new("a date or a time is out of range");
-    let whole_ms = |nanoseconds: i64| {
-        if nanoseconds % NANOSECONDS_PER_MS != 0 {
-            drops::report("inexact-value", || "a time is truncated to milliseconds".to_owned());
-        }
-        nanoseconds / NANOSECONDS_PER_MS
-    };
-    let at_ms = match descriptor.full_name() {
-        DECIMAL => {
-            let bytes = data.get_field_by_number(1).and_then(|it| it.as_bytes().cloned());
-            return Ok(decimal_from_bytes(&bytes.unwrap_or_default(), number(3) as i32).into());
-        }
-        DATE => {
-            day_of_date(number(1), number(2), number(3)).and_then(|it| it.checked_mul(MS_PER_DAY))
-        }
-        TIME => Some((number(1) * 3600 + number(2) * 60 + number(3)) * 1000 + whole_ms(number(4))),
-        TIMESTAMP => number(1).checked_mul(1000).and_then(|it| it.checked_add(whole_ms(number(2)))),
-        _ => {
-            let values = schema.fields().iter().zip(descriptor.fields()).map(|(own, field)| {
-                if field.supports_presence() && !data.has_field(&field) {
-                    return Ok(Value::Null);
-                }
-                value(&own.schema, &field.kind(), &data.get_field(&field))
-                    .map_err(|it| it.in_field(&own.name))
-            });
-            return Ok(Struct::new(schema.clone(), values.collect::<Converted<_>>()?).into());
-        }
-    };
-    at_ms.map(Value::Date).ok_or_else(out_of_range)
-}
-
-fn value(schema: &Schema, kind: &Kind, data: &Proto) -> Converted<Value> {
-    match (data, parts(Some(schema))) {
-        (Proto::Bool(is_true), _) => Ok((*is_true).into()),
-        (Proto::I32(number), _) => integer(schema, (*number).into()),
-        (Proto::I64(number), _) => integer(schema, *number),
-        (Proto::U32(number), _) => integer(schema, (*number).into()),
-        (Proto::U64(number), _) => {
-            let too_large = |_| DataError::new("Connect has no unsigned integer of 2^63 or more");
-            integer(schema, i64::try_from(*number).map_err(too_large)?)
-        }
-        (Proto::F32(number), _) => Ok((*number).into()),
-        (Proto::F64(number), _) => Ok((*number).into()),
-        (Proto::String(text), _) => Ok(text.as_str().into()),
-        (Proto::Bytes(bytes), _) => Ok(bytes.clone().into()),
-        (Proto::EnumNumber(number), _) => {
-            let symbol = kind.as_enum().and_then(|it| it.get_value(*number));
-            Ok(symbol.map_or_else(|| number.to_string(), |it| it.name().to_owned()).into())
-        }
-        (Proto::Message(nested), _) => message(schema, nested),
-        (Proto::List(elements), (_, Some(items))) => elements
-            .iter()
-            .map(|it| value(items, kind, it))
-            .collect::<Converted<_>>()
-            .map(Value::Array),
-        (Proto::Map(entries), (Some(keys), Some(values))) => {
-            let kind = kind.as_message().ok_or_else(mismatch)?.map_entry_value_field().kind();
-            let entries = BTreeMap::from_iter(entries).into_iter().map(|(key, it)| {
-                Ok((value(keys, &kind, &key.clone().into())?, value(values, &kind, it)?))
-            });
-            entries.collect::<Converted<_>>().map(Value::Map)
-        }
-        _ => Err(mismatch()),
-    }
 }

@@ -106,7 +106,8 @@ impl Writer {
     }
 
     fn nested_message(&mut self, schema: &Schema) -> Converted<String> {
-        let mut identity = SchemaBuilder { is_optional: false, ..schema.to_builder() };
+        let mut identity =
+            SchemaBuilder { is_optional: false, default: Value::Null, ..schema.to_builder() };
         identity.parameters.retain(|it| it.0 != TAG);
         if let Some((_, name, _)) = self.nested.iter().find(|it| it.0 == identity) {
             return Ok(name.clone());
@@ -167,8 +168,7 @@ fn is_message(schema: &Schema) -> bool {
 fn identifier(name: &str) -> Converted<&str> {
     let is_valid =
         !name.is_empty() && name.bytes().all(|it| it.is_ascii_alphanumeric() || it == b'_');
-    let invalid =
-        || DataError::new(format!("{name:?} is not a name in Protobuf; see scrub.invalid.names"));
+    let invalid = || DataError::new(format!("{name:?} is not a name in Protobuf"));
     is_valid.then_some(name).ok_or_else(invalid)
 }
 

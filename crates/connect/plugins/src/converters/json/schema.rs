@@ -138,7 +138,9 @@ fn write_properties(schema: &Schema, writer: Writer, out: &mut Vec<u8>) -> Resul
             },
         )?;
     }
-    if !schema.default.is_null() {
+    // A struct's schema cannot contain itself, and Java's converter cannot read such a default.
+    let is_foreign = schema.default.as_struct().is_some_and(|it| it.schema() != schema);
+    if !schema.default.is_null() && !is_foreign {
         writer.value(Some(schema), &schema.default, property("default", out))?;
     }
     Ok(())

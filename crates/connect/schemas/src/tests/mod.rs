@@ -1,14 +1,15 @@
 //! The three converters on a registry in memory.
 
+mod foreign;
+
 use connect_api::data::{BigDecimal, Field, Schema, SchemaAndValue, Struct, Type, Value};
 use connect_api::{
     Bytes, ConfigMap, Converter, ConverterRole, ErrorKind, Factory, RawHeader, Result,
 };
-use schema::{Definition, Dynamic, Format, Part, Registry};
+use schema::{Definition, Format};
 
 use crate::avro::AvroMapping;
 use crate::converter::Mapping;
-use crate::json::JsonMapping;
 use crate::options::Options;
 
 const URL: (&str, &str) = ("schema.registry.url", "mock://");
@@ -226,57 +227,6 @@ fn enums_unions_docs_and_defaults_of_a_foreign_avro_schema_are_kept() {
     assert_eq!(written, original.schema().text());
 }
 
-#[test]
-fn a_recursive_type_is_refused() {
-    let text = r#"{"type":"record","name":"L","fields":[{"name":"next","type":["null","L"]}]}"#;
-    let list = Definition::parse(Format::Avro, text).unwrap();
-    let error = AvroMapping::connect_schema(avro_options("false"), &list).unwrap_err();
-    assert!(error.to_string().contains("recursive"), "{error}");
-}
-
-/// The value that a sink gets for a record of another producer, as text.
-fn read_foreign<M: Mapping>(text: &str, json: &str) -> Result<String, String> {
-    let (registry, definition) =
-        (Registry::new([URL]).unwrap(), Definition::parse(M::FORMAT, text));
-    let value = Dynamic { definition: Some(definition.unwrap()), json: json.to_owned() };
-    let mut bytes = Vec::new();
-    registry.blocking(|| registry.encode(("t", Part::Value), &value, false, &mut bytes)).unwrap();
-    let opened = registry.open(&bytes, None).unwrap();
-    let options = Options::read(&ConfigMap::from_iter([URL]), M::FORMAT).unwrap();
-    let read = M::connect_schema(options, &opened.definition())
-        .and_then(|it| M::read(it.as_ref(), &opened));
-    read.map(|it| it.to_string()).map_err(|it| it.to_string())
-}
-
-#[test]
-fn foreign_json_gets_the_right_alternative_or_is_refused() {
-    let kind = |name| format!(r#"{{"properties":{{"kind":{{"const":"{name}"}}}}}}"#);
-    let kinds = format!(r#""type":"object","oneOf":[{},{}]"#, kind("a"), kind("b"));
-    for (schema, json, expected) in [
-        (&*kinds, r#"{"kind":"b"}"#, "field.1=Struct{kind=b}"),
-        (r#""type":["number","string"]"#, r#""NaN""#, "field.1=NaN"),
-        (r#""type":["number","integer"]"#, "1234567890123456789", "=1234567890123456789"),
-        (r#""type":"integer""#, "1e3", "1000"),
-        (r#""items":{"enum":[null,"a"]},"type":"array""#, r#"[null,"a"]"#, "[null, a]"),
-    ] {
-        let read = read_foreign::<JsonMapping>(&format!("{{{schema}}}"), json).unwrap();
-        assert!(read.contains(expected), "{read}");
-    }
-    let extended = format!(r#"{{"properties":{{"id":{{"type":"string"}}}},{kinds}}}"#);
-    let read = read_foreign::<JsonMapping>(&extended, r#"{"id":"1","kind":"a"}"#);
-    assert!(read.unwrap_err().contains("cannot add properties"));
-}
-
-#[test]
-fn protobuf_changes_no_value_silently() {
-    let text = "syntax = 'proto3'; import 'google/protobuf/timestamp.proto';
-                message A { uint64 n = 1; google.protobuf.Timestamp at = 2; }";
-    let read = |json| read_foreign::<crate::protobuf::ProtobufMapping>(text, json);
-    assert!(read(r#"{"n":"18446744073709551615"}"#).unwrap_err().contains("2^63"));
-    read(r#"{"at":"2026-01-01T00:00:00.000001Z"}"#).unwrap();
-    assert!(connect_api::drops::Drops::current().counts().contains_key("inexact-value"));
-}
-
 #[tokio::test]
 async fn a_protobuf_field_keeps_its_number_while_other_columns_come_and_go() {
     let [_, _, mut protobuf] = Tested::all(&[]);
@@ -305,18 +255,4 @@ async fn a_field_that_a_transformation_adds_gets_an_unused_protobuf_number() {
     let added = ("b", Schema::required(Type::Int32), 2.into());
     let data = record("A", vec![("a", tagged.build(), 1.into()), added]);
     assert_eq!(protobuf.round_trip(&data).await.value.to_string(), "Struct{a=1,b=2}");
-}
-
-#[test]
-fn json_of_any_shape_arrives_as_its_text() {
-    for (property, json, expected) in [
-        (r#"{"type":"object"}"#, r#"{"a":[1,null]}"#, r#"{"a":[1,null]}"#),
-        (r#"{"type":["object","null"],"additionalProperties":true}"#, r#"{"a":1}"#, r#"{"a":1}"#),
-        (r#"{"type":"array"}"#, r#"["a",1]"#, r#"["a",1]"#),
-        ("{}", r#""a""#, r#""a""#),
-    ] {
-        let schema = format!(r#"{{"properties":{{"p":{property}}}}}"#);
-        let read = read_foreign::<JsonMapping>(&schema, &format!(r#"{{"p":{json}}}"#));
-        assert_eq!(read.unwrap(), format!("Struct{{p={expected}}}"));
-    }
 }
