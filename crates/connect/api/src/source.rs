@@ -7,6 +7,16 @@ use async_trait::async_trait;
 use crate::data::{Text, Value};
 use crate::{ConfigMap, Connector, FileAccess, Record, Result};
 
+/// The key of a connector's stored commands: a JSON array of objects with ascending numbers as
+/// `id`.
+pub const SIGNALS_KEY: &str = "klamm.signals";
+/// The entry of an offset with the id of the last executed command. The worker removes the executed
+/// commands before it modifies offsets, so each command runs once.
+pub const LAST_SIGNAL_ENTRY: &str = "klamm_last_signal";
+/// The header of an update whose row a copy may lack, because its table still awaits a snapshot.
+/// Every sink receives this header.
+pub const UNREAD_ROW_HEADER: &str = "__klamm.unread";
+
 /// A connector whose tasks produce records.
 #[async_trait]
 pub trait SourceConnector: Connector {

@@ -117,8 +117,10 @@ impl Pipeline {
         if parts.contains(Parts::VALUE) {
             record.value = self.value.decode(topic, raw.value.as_ref(), &raw.headers)?;
         }
-        if parts.contains(Parts::HEADERS) {
-            for header in &raw.headers {
+        for header in &raw.headers {
+            if parts.contains(Parts::HEADERS)
+                || header.key == connect_api::source::UNREAD_ROW_HEADER
+            {
                 let value = self.header.decode(topic, header.value.as_ref(), &[])?;
                 record.headers.push(Header { key: header.key.as_str().into(), value });
             }

@@ -4,10 +4,14 @@
 
 use std::time::Duration;
 
+use connect_api::ConfigMap;
+use connect_api::source::{LAST_SIGNAL_ENTRY, SIGNALS_KEY};
 use connect_core::herder::HerderCore;
 use connect_tasks::host::ConnectorOffset;
+use serde_json::Value;
 
 use super::Herder;
+use super::config_writes::Writer;
 use super::entities::ConnectorType;
 use super::error::HerderResult;
 
@@ -42,6 +46,9 @@ impl Herder {
         // Any worker may have resumed the connector meanwhile.
         self.0.config_log.read_to_end().await?;
         let config = self.machine().read(stopped_config)?;
+        if kind != ConnectorType::Sink {
+            self.remove_executed_signals(name, &config).await?;
+        }
         let action = if offsets.is_some() { "Altering" } else { "Resetting" };
         tracing::info!("{action} the offsets of connector {name}");
         self.complete("modify offsets", MODIFICATION_TIMEOUT, async move |herder| {
@@ -49,5 +56,26 @@ impl Herder {
             Ok(herder.host().modify_offsets(&config, offsets).await?)
         })
         .await
+    }
+
+    /// Only the offsets tell which stored commands have run, so without them all would run again.
+    async fn remove_executed_signals(&self, name: &str, base: &ConfigMap) -> HerderResult<()> {
+        let listed =
+            base.get(SIGNALS_KEY).and_then(|it| serde_json::from_str::<Vec<Value>>(it).ok());
+        let Some(signals) = listed.filter(|it| !it.is_empty()) else { return Ok(()) };
+        // An invalid offset must not prevent its own reset.
+        let offsets = self.host().offsets(base).await.unwrap_or_default();
+        let offsets =
+            offsets.iter().filter_map(|it| it.offset.as_ref()?.get().parse::<Value>().ok());
+        let executed = offsets.filter_map(|offset| offset[LAST_SIGNAL_ENTRY].as_i64()).max();
+        let pending =
+            Vec::from_iter(signals.iter().filter(|it| it["id"].as_i64() > executed).cloned());
+        if pending.len() == signals.len() {
+            return Ok(());
+        }
+        let (name, base, mut config) = (name.to_owned(), base.clone(), base.clone());
+        config.insert(SIGNALS_KEY.to_owned(), Value::from(pending).to_string());
+        let plan = move |core: &HerderCore| core.config().plan_patch(&name, &base, config);
+        self.write_config(Writer::Leader, plan).await.map(drop)
     }
 }
