@@ -23,7 +23,7 @@ def check(servers: Servers) -> None:
         with servers.worker("outages", False, properties) as worker:
             worker.wait_until_healthy()
             cases = [restarted_server, busy_server, silent_server, paused_task]
-            cases += [altered_before_snapshot, late_publication, failover, restored_volume, unconfirmed_slot, lost_slot]
+            cases += [altered_before_snapshot, late_publication, failover, harmless_failover, upgrade, restored_volume, unconfirmed_slot, lost_slot]
             for case in cases:
                 run_case(servers, worker, case)
 
@@ -132,6 +132,41 @@ def failover(capture: Capture) -> None:
     expect("a restart", "Automatic restart" in str(capture.worker.status(capture.name)), False)
     capture.put({"offset.mismatch.strategy": "trust_slot"})
     capture.expect_events("r1 c2 c3 c5")
+
+
+def harmless_failover(capture: Capture) -> None:
+    """The standby lacks only the changes of a table that is published, but not captured."""
+    capture.put({"heartbeat.interval.ms": 100, "topic.heartbeat.prefix": f"{capture.name}.heartbeat", "table.include.list": "public.t"})
+    capture.expect_events("r1")
+    capture.stop()
+    capture.postgres.stop()
+    with capture.postgres.standby() as fail_over:
+        capture.postgres.start()
+        pass_wal(capture, int(capture.sql("CREATE TABLE other AS SELECT generate_series(1, 1000); SELECT pg_current_wal_lsn() - '0/0'")))
+        fail_over()
+    capture.sql("INSERT INTO t VALUES (2)")
+    capture.resume()
+    capture.expect_events("r1 c2")
+
+
+def upgrade(capture: Capture) -> None:
+    """As after pg_upgrade, the server has another system identifier and no slot. The error's steps send no row twice."""
+    capture.put()
+    capture.expect_events("r1")
+    capture.stop()
+    [position, _] = capture.worker.offsets(capture.name)
+    position["offset"]["klamm_system_id"] = "1"
+    capture.worker.call("PATCH", "/connectors/upgrade/offsets", {"offsets": [position]})
+    capture.sql("SELECT pg_drop_replication_slot('upgrade')")
+    capture.resume()
+    capture.expect_failure("After pg_upgrade, nothing is lost")
+    capture.stop()
+    capture.worker.call("DELETE", "/connectors/upgrade/offsets")
+    capture.put({"snapshot.mode": "no_data"})
+    capture.resume()
+    until("the stream starts", lambda: capture.sql("SELECT 1 FROM pg_stat_activity WHERE query ~ '^START_REPLICATION SLOT .upgrade'"))
+    capture.sql("INSERT INTO t VALUES (2)")
+    capture.expect_events("r1 c2")
 
 
 def restored_volume(capture: Capture) -> None:

@@ -58,7 +58,9 @@ impl SourceConnector for PostgresConnector {
         for (partition, offset) in offsets {
             let Some(offset) = offset else { continue };
             let prefix = Settings::read(config)?.naming.prefix;
-            if *partition != OffsetMap::new([("server", prefix.as_str().into())]) {
+            if *partition == crate::server::drift::Drift::partition(&prefix) {
+                continue;
+            } else if *partition != OffsetMap::new([("server", prefix.as_str().into())]) {
                 return Err(Error::config(format!(
                     r#"the partition must be {{"server": "{prefix}"}}"#
                 )));

@@ -101,6 +101,9 @@ impl Column {
             warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
             return Ok(None);
         };
+        if let Some(default) = definition.default.as_ref().filter(|_| definition.is_required) {
+            column.codec = column.codec.with_any_default(default);
+        }
         if let Some(mask) = Patterns::find(&settings.masks, &name)? {
             if let (Type::String, _) | (Type::Bytes, Mask::Truncate(_)) =
                 (&column.codec.schema.kind, mask)
@@ -134,9 +137,11 @@ impl Column {
                 self.codec.parse(text)
             }
             (Some(Cell::Null), _) => Some(Value::Null),
-            (Some(Cell::Absent), _) => Some(self.absent.clone()),
+            (Some(Cell::Absent), _) => Some(self.codec.substitute(&self.absent)),
             // Not masked, so that consumers recognize it.
-            (Some(Cell::Unchanged), Some(placeholder)) => return Ok(Some(placeholder.clone())),
+            (Some(Cell::Unchanged), Some(placeholder)) => {
+                return Ok(Some(self.codec.substitute(placeholder)));
+            }
             (Some(Cell::Unchanged), None) => {
                 return Err(Error::config(format!(
                     "column {} has an unchanged TOAST value, and a number cannot hold the \

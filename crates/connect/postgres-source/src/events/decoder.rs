@@ -188,6 +188,11 @@ impl Decoder {
         Ok(())
     }
 
+    /// The `schema.table` of a captured table.
+    pub(crate) fn table_name(&self, table_id: u32) -> Option<&str> {
+        Some(&self.tables.get(&table_id)?.as_ref()?.qualified_name)
+    }
+
     pub(crate) const fn is_in_transaction(&self) -> bool {
         self.current.is_some()
     }

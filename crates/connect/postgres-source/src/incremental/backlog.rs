@@ -3,10 +3,10 @@
 //! The list has Debezium's form, so either connector continues with the other's tables. Each starts
 //! the first of them again, because Debezium stores its position as a serialized Java object.
 
-use std::collections::VecDeque;
+use std::collections::{BTreeSet, VecDeque};
 
 use connect_api::data::{Text, Value};
-use connect_api::source::OffsetMap;
+use connect_api::source::{LAST_SIGNAL_ENTRY, OffsetMap};
 use connect_api::{Error, Result};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 const TABLES: &str = "incremental_snapshot_collections";
 const CURSOR: &str = "klamm_snapshot_cursor";
 const PAUSED: &str = "klamm_snapshot_paused";
-const LAST_SIGNAL: &str = "klamm_last_signal";
+const UNREAD: &str = "klamm_unread_tables";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Backlog {
@@ -24,6 +24,8 @@ pub(super) struct Backlog {
     pub(super) is_paused: bool,
     /// The id of the last entry of `klamm.signals` that was executed, or 0.
     pub(super) last_signal: i64,
+    /// The tables that were included later than the initial snapshot, and have had none since.
+    pub(super) unread: BTreeSet<String>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -56,7 +58,8 @@ impl Backlog {
             requests: from_json(offset, TABLES)?.unwrap_or_default(),
             cursor: from_json(offset, CURSOR)?,
             is_paused: offset.get(PAUSED) == Some(&Value::Boolean(true)),
-            last_signal: offset.get(LAST_SIGNAL).and_then(Value::as_i64).unwrap_or(0),
+            last_signal: offset.get(LAST_SIGNAL_ENTRY).and_then(Value::as_i64).unwrap_or(0),
+            unread: from_json(offset, UNREAD)?.unwrap_or_default(),
         })
     }
 
@@ -64,8 +67,9 @@ impl Backlog {
         let entries = [
             (TABLES, (!self.requests.is_empty()).then(|| to_json(&self.requests))),
             (CURSOR, self.cursor.as_ref().map(to_json)),
+            (UNREAD, (!self.unread.is_empty()).then(|| to_json(&self.unread))),
             (PAUSED, self.is_paused.then(|| true.into())),
-            (LAST_SIGNAL, (self.last_signal != 0).then(|| self.last_signal.into())),
+            (LAST_SIGNAL_ENTRY, (self.last_signal != 0).then(|| self.last_signal.into())),
         ];
         entries.into_iter().filter_map(|(name, it)| Some((Text::from_static(name), it?))).collect()
     }

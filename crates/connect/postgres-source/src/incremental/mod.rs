@@ -100,8 +100,15 @@ impl Snapshots {
         signals.filter(|signal| signal.id > self.backlog.last_signal).cloned().collect()
     }
 
+    /// Whether a copy may lack rows of this table, which a snapshot has yet to send.
+    pub(crate) fn is_unread(&self, table: &str) -> bool {
+        let Backlog { unread, requests, .. } = &self.backlog;
+        unread.contains(table) || requests.iter().any(|request| request.table == table)
+    }
+
     /// Warns of the tables that are streamed from now on, unless their snapshot is requested.
-    pub(crate) fn report_unrequested(&self, added: &[TableName]) {
+    pub(crate) fn report_unrequested(&mut self, added: &[TableName]) {
+        self.backlog.unread.extend(added.iter().map(TableName::to_string));
         let signals = self.new_signals();
         let requests = signals.iter().filter(|signal| signal.kind == "execute-snapshot");
         let entries = requests.flat_map(|signal| &signal.data.data_collections);
@@ -301,6 +308,7 @@ impl Snapshots {
         let Backlog { requests, cursor, .. } = &self.backlog;
         let count = cursor.as_ref().map_or(0, |it| it.row_count) + last_row_count as u64;
         info!("the incremental snapshot of table {} has read {count} row(s)", requests[0].table);
+        self.backlog.unread.remove(&self.backlog.requests[0].table);
         self.end_table();
     }
 

@@ -2,7 +2,7 @@
 //!
 //! The stream has a table's columns and replica identity as they were at the time of a change, but
 //! the catalog has only the present. The stream therefore takes precedence, and the catalog adds
-//! constraints and defaults for the columns that still exist with the same type.
+//! constraints and defaults for the columns that still exist. A change of type keeps both.
 
 use std::time::Duration;
 
@@ -264,8 +264,9 @@ fn types_query(type_ids: &str) -> String {
 fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) -> TableDefinition {
     let has_identity_index = relation.identity != ReplicaIdentity::FullOrNothing;
     let define = |column: &RelationColumn| {
-        let same =
-            attributes.iter().find(|it| it.name == column.name && it.type_id == column.type_id);
+        let same = attributes.iter().find(|it| it.name == column.name);
+        // Only a snapshot has a generated column, so its field must tolerate being absent.
+        let same = same.filter(|it| !it.is_generated || it.key_index.is_some());
         ColumnDefinition {
             name: column.name.clone(),
             source: resolve(types, column.type_id, column.modifier, 0),

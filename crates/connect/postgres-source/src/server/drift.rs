@@ -1,7 +1,8 @@
 //! Warns of DDL that changes what a captured table holds, for which PostgreSQL streams no rows.
 //!
-//! Each check compares the catalog with the fingerprint of the last one. Offsets contain that, so a
-//! change is also found while no task runs. A check takes a constant number of queries.
+//! Each check compares the catalog with the fingerprint of the last one. That is stored as the
+//! offset of a partition of its own, so a change is also found while no task runs. A check takes a
+//! constant number of queries.
 //!
 //! A check never fails the task. One that fails keeps the former fingerprint, so the next one finds
 //! the same changes. Without a fingerprint, the failure is counted as a gap.
@@ -10,7 +11,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::fmt::Display;
 use std::time::Duration;
 
-use connect_api::data::{Text, Value};
+use connect_api::data::Value;
 use connect_api::drops;
 use connect_api::source::OffsetMap;
 use connect_postgres::quote_literal;
@@ -70,14 +71,25 @@ struct Found {
 }
 
 impl Drift {
-    pub(crate) fn from_offset(offset: &OffsetMap, added: Vec<TableName>) -> Self {
-        let entry = offset.get(OFFSET_ENTRY).and_then(Value::as_str);
-        Self { fingerprint: entry.and_then(Fingerprint::parse), added, ..Self::default() }
+    /// The source partition of the fingerprint. It sorts after that of the position.
+    pub(crate) fn partition(prefix: &str) -> OffsetMap {
+        OffsetMap::new([("tables_of", prefix.into())])
     }
 
-    pub(crate) fn offset_entry(&self) -> (Text, Value) {
+    /// Earlier releases keep the fingerprint in the `position`, which then is the newer of the two.
+    pub(crate) fn from_offsets(
+        position: &OffsetMap,
+        own: Option<&OffsetMap>,
+        added: Vec<TableName>,
+    ) -> Self {
+        let entry = position.get(OFFSET_ENTRY).or_else(|| own?.get(OFFSET_ENTRY));
+        let fingerprint = entry.and_then(Value::as_str).and_then(Fingerprint::parse);
+        Self { fingerprint, added, ..Self::default() }
+    }
+
+    pub(crate) fn offset(&self) -> OffsetMap {
         let entry = self.fingerprint.as_ref().map(Fingerprint::entry).unwrap_or_default();
-        (Text::from_static(OFFSET_ENTRY), entry.into())
+        OffsetMap::new([("version", 1_i64.into()), (OFFSET_ENTRY, entry.into())])
     }
 
     /// Has its own connection, which a failure or a timeout leaves unusable.

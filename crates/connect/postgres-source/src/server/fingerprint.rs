@@ -1,7 +1,7 @@
 //! The catalog's evidence of the captured tables' contents, and its form in an offset.
 //!
 //! An offset has the leading fields of each struct as a JSON array. With many tables, it has only a
-//! [`Summary`], because every commit stores it. An entry in another form is ignored.
+//! [`Summary`], because every worker reads it. An entry in another form is ignored.
 
 use connect_postgres::quote_literal;
 use md5::{Digest, Md5};

@@ -7,6 +7,8 @@
 //! Invariant: an offset from a standby has no timeline, because the stream follows a switch of the
 //! timeline without a notice.
 
+use std::fmt;
+
 use connect_api::data::{Text, Value};
 use connect_api::source::OffsetMap;
 use connect_postgres::Cause;
@@ -31,6 +33,44 @@ pub(crate) struct History {
 struct Timeline {
     id: i64,
     start: Lsn,
+}
+
+/// The reason why a server's WAL is not the one that an offset was read from.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) enum Divergence {
+    /// Another server, or the same one after `pg_upgrade`.
+    OtherSystem {
+        current: Text,
+        stored: String,
+    },
+    OtherTimeline {
+        current: i64,
+        stored: i64,
+    },
+    /// The server has the offset's timeline only up to `end`.
+    LeftTimeline {
+        id: i64,
+        end: Lsn,
+    },
+    /// The server lacks the last transaction before this LSN.
+    LostTransaction(Lsn),
+}
+
+impl fmt::Display for Divergence {
+    fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::OtherSystem { current, stored } => {
+                write!(out, "whose system identifier is {current} instead of {stored}")
+            }
+            Self::OtherTimeline { current, stored } => {
+                write!(out, "whose timeline {current} does not continue timeline {stored}")
+            }
+            Self::LeftTimeline { id, end } => write!(out, "which has left timeline {id} at {end}"),
+            Self::LostTransaction(end) => {
+                write!(out, "which lacks the last transaction before {end}")
+            }
+        }
+    }
 }
 
 impl History {
@@ -69,19 +109,22 @@ impl History {
     }
 
     /// The reason why this server's WAL up to `lsn` is not the one that `offset` was read from.
-    pub(crate) fn divergence(&self, offset: &OffsetMap, lsn: Lsn) -> Option<String> {
+    pub(crate) fn divergence(&self, offset: &OffsetMap, lsn: Lsn) -> Option<Divergence> {
         let (stored, current) = (offset.get(SYSTEM_ID)?.as_str()?, self.system_id.as_ref()?);
         if current != stored {
-            return Some(format!("whose system identifier is {current} instead of {stored}"));
+            return Some(Divergence::OtherSystem {
+                current: current.clone(),
+                stored: stored.into(),
+            });
         }
         let (id, start) = (offset.get(TIMELINE)?.as_i64()?, offset.get(TIMELINE_START)?.as_i64()?);
         let stored = Timeline { id, start: Lsn(start.cast_unsigned()) };
         let current = self.timelines.last()?.id;
         let Some(index) = self.timelines.iter().position(|timeline| *timeline == stored) else {
-            return Some(format!("whose timeline {current} does not continue timeline {id}"));
+            return Some(Divergence::OtherTimeline { current, stored: id });
         };
         let end = self.timelines.get(index + 1)?.start;
-        (end < lsn).then(|| format!("which has left timeline {id} at {end}"))
+        (end < lsn).then_some(Divergence::LeftTimeline { id, end })
     }
 }
 

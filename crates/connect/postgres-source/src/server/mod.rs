@@ -11,6 +11,7 @@ pub(crate) mod slot;
 mod status;
 pub(crate) mod trail;
 
+pub(crate) use history::Divergence;
 pub(crate) use status::{ServerStatus, WAL_END};
 
 use connect_api::Error;

@@ -17,8 +17,8 @@
 use connect_api::data::{Text, Value};
 use connect_api::source::OffsetMap;
 
-use super::ServerStatus;
 use super::slot::{self, Slot};
+use super::{Divergence, ServerStatus};
 use crate::config::Settings;
 use crate::position::{Lsn, Position};
 use crate::wire::pgoutput::Message;
@@ -26,12 +26,15 @@ use crate::wire::{DatabaseResult, Received};
 
 /// `commit:decoded:from:end:time:publication`.
 const KEY: &str = "klamm_trail";
+const CAPTURED: &str = "klamm_captured";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Trail {
     /// The end of the last transaction or non-transactional message.
     decoded: Lsn,
     last: Last,
+    /// The WAL after this LSN has yielded no record.
+    captured: Lsn,
 }
 
 /// The last transaction that has begun, or a later non-transactional message. The default precedes
@@ -48,7 +51,7 @@ struct Last {
 
 impl Trail {
     pub(crate) fn starting_at(start: Lsn) -> Self {
-        Self { decoded: start, last: Last::default() }
+        Self { decoded: start, last: Last::default(), captured: start }
     }
 
     pub(crate) fn from_offset(offset: &OffsetMap, commit: Lsn, publication: &str) -> Option<Self> {
@@ -56,14 +59,29 @@ impl Trail {
         let mut lsn = || fields.next()?.parse().ok().map(Lsn);
         let (stored_commit, decoded, from, end) = (lsn()?, lsn()?, lsn()?, lsn()?);
         let last = Last { from, end, time_us: fields.next()?.parse().ok()? };
-        (stored_commit == commit && fields.next()? == publication).then_some(Self { decoded, last })
+        let captured = offset.get(CAPTURED).and_then(Value::as_i64);
+        let captured = captured.map_or(decoded.max(end), |it| Lsn(it.cast_unsigned()));
+        let trail = Self { decoded, last, captured };
+        (stored_commit == commit && fields.next()? == publication).then_some(trail)
     }
 
-    pub(crate) fn offset_entry(&self, commit: Lsn, publication: &str) -> (Text, Value) {
+    pub(crate) fn offset_entries(&self, commit: Lsn, publication: &str) -> [(Text, Value); 2] {
         let Last { from, end, time_us } = self.last;
         let [commit, decoded, from, end] = [commit, self.decoded, from, end].map(|lsn| lsn.0);
         let text = format!("{commit}:{decoded}:{from}:{end}:{time_us}:{publication}");
-        (Text::from_static(KEY), Text::from(text).into())
+        let captured = (Text::from_static(CAPTURED), self.captured.into());
+        [(Text::from_static(KEY), Text::from(text).into()), captured]
+    }
+
+    /// The trail for a stream that resumes at `start`. None if later WAL has yielded a record.
+    pub(crate) fn cut_at(&self, start: Lsn) -> Option<Self> {
+        (self.captured <= start)
+            .then(|| Self { captured: self.captured, ..Self::starting_at(start) })
+    }
+
+    /// The last noted message has yielded a record.
+    pub(crate) fn note_record(&mut self) {
+        self.captured = self.captured.max(self.last.end);
     }
 
     /// Follows a message of the stream.
@@ -96,15 +114,14 @@ impl Trail {
         settings: &Settings,
         server: &ServerStatus,
         slot: &Slot,
-    ) -> DatabaseResult<Option<String>> {
+    ) -> DatabaseResult<Option<Divergence>> {
         let has_last = match self.last.end {
             end if end <= slot.confirmed => true,
             // A standby may only be behind.
             end if end > server.wal_end => server.is_standby,
             _ => self.last.is_sent(settings, server, slot).await?,
         };
-        Ok((!has_last)
-            .then(|| format!("which lacks the last transaction before {}", self.last.end)))
+        Ok((!has_last).then_some(Divergence::LostTransaction(self.last.end)))
     }
 }
 
@@ -143,9 +160,19 @@ mod tests {
 
     #[test]
     fn a_trail_is_read_back_unless_its_offset_or_publication_has_changed() {
-        let offset = [trail().offset_entry(Lsn(20), "a:b")].into_iter().collect();
+        let offset = trail().offset_entries(Lsn(20), "a:b").into_iter().collect();
         let read = |commit, publication| Trail::from_offset(&offset, Lsn(commit), publication);
         assert_eq!([read(20, "a:b"), read(30, "a:b"), read(20, "a")], [Some(trail()), None, None]);
+    }
+
+    #[test]
+    fn only_wal_without_records_can_be_cut_off() {
+        let mut trail = trail();
+        assert!(trail.cut_at(Lsn(5)).is_some() && trail.cut_at(Lsn(4)).is_none());
+        trail.note_record();
+        assert!(trail.cut_at(Lsn(9)).is_some() && trail.cut_at(Lsn(8)).is_none());
+        let released = OffsetMap::new([(KEY, "20:15:8:9:-3:p".into())]);
+        assert_eq!(Trail::from_offset(&released, Lsn(20), "p").unwrap().captured, Lsn(15));
     }
 
     #[test]

@@ -28,7 +28,7 @@ use crate::position::Position;
 use crate::server::drift::Drift;
 use crate::server::slot::Slot;
 use crate::server::trail::Trail;
-use crate::server::{ServerStatus, catalog, failure, publication, slot};
+use crate::server::{Divergence, ServerStatus, catalog, failure, publication, slot};
 use crate::types::uuid_text;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 use monitor::Monitor;
@@ -97,7 +97,8 @@ impl PostgresTask {
                     added.extend(included.map_err(failure)?);
                 }
                 task.snapshots.report_unrequested(&added);
-                drift = Drift::from_offset(&stored, added);
+                let own = context.offset(&Drift::partition(&settings.naming.prefix)).await?;
+                drift = Drift::from_offsets(&stored, own.as_ref(), added);
             }
             drift.check_at_start(&settings).await;
             if slot.is_some() && plan.resume.is_none() {
@@ -119,13 +120,25 @@ impl PostgresTask {
         slot: Option<&Slot>,
     ) -> Result<Plan> {
         let Self { settings, server, resumed_at, .. } = &*self;
-        let plan =
-            |divergence| plan::plan(&settings.replication, *resumed_at, divergence, slot, server);
+        let plan_at = |offset, divergence| {
+            plan::plan(&settings.replication, offset, divergence, slot, server)
+        };
+        let plan = |divergence| plan_at(*resumed_at, divergence);
         let Some((stored, position)) = stored.zip(*resumed_at) else { return plan(None) };
+        let trail = Trail::from_offset(stored, position.commit, &settings.replication.publication);
         let divergence = server.history.divergence(stored, position.latest_lsn());
+        // The lost end of the former timeline has yielded no record, so resume where the two part.
+        if let Some(Divergence::LeftTimeline { end, .. }) = divergence
+            && let Some(trail) = trail.and_then(|it| it.cut_at(end.min(position.commit)))
+            && !position.is_in_snapshot
+        {
+            let planned = plan_at(Some(Position::at(end.min(position.commit))), None)?;
+            tracing::info!("the server has lost the WAL after {end}, which has no captured change");
+            self.trail = Some(trail);
+            return Ok(planned);
+        }
         let is_plausible = divergence.is_none() && position.latest_lsn() <= server.wal_end;
         let planned = plan(divergence)?;
-        let trail = Trail::from_offset(stored, position.commit, &settings.replication.publication);
         let trail = trail.filter(|_| is_plausible);
         let (Some(trail), Some(slot), Some(resume)) = (trail, slot, planned.resume) else {
             return Ok(planned);
@@ -198,14 +211,13 @@ impl PostgresTask {
         Ok(Phase::Streaming(Streaming::new(stream, envelopes, decoder, trail, signals).into()))
     }
 
-    /// Adds the source partition, the identity of the WAL, the captured tables with their
-    /// fingerprint, and the progress of the incremental snapshots.
+    /// Adds the source partition, the identity of the WAL, the captured tables, and the
+    /// progress of the incremental snapshots.
     fn complete(&self, position: Position, offset: &OffsetMap) -> SourceOffset {
         let ServerStatus { history, is_standby, .. } = &self.server;
         let mut entries = offset.entries().to_vec();
         entries.extend(history.offset_entries(position.latest_lsn(), *is_standby));
         entries.push(self.settings.captured.offset_entry());
-        entries.extend(self.monitor.as_ref().map(Monitor::offset_entry));
         entries.extend(self.snapshots.offset_entries());
         SourceOffset { partition: self.partition.clone(), offset: entries.into_iter().collect() }
     }
@@ -225,12 +237,20 @@ impl SourceTask for PostgresTask {
             self.next_batch().await.inspect_err(|_| self.phase = Phase::Ended)?;
         let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
         let offset = offset.map(|(position, offset)| self.complete(position, &offset));
+        let tables =
+            self.monitor.as_mut().filter(|_| offset.is_some()).and_then(Monitor::take_offset);
+        let tables = tables.map(|offset| SourceOffset {
+            partition: Drift::partition(&self.settings.naming.prefix),
+            offset,
+        });
         let records = records.into_iter().map(|record| entry(Some(record), None));
-        Ok(records.chain(offset.map(|offset| entry(None, Some(offset)))).collect())
+        let offsets = offset.into_iter().chain(tables).map(|offset| entry(None, Some(offset)));
+        Ok(records.chain(offsets).collect())
     }
 
     async fn commit(&mut self, offsets: &[SourceOffset]) -> Result<()> {
-        if let (Phase::Streaming(streaming), Some(last)) = (&self.phase, offsets.last())
+        let last = offsets.iter().rfind(|it| it.partition == self.partition);
+        if let (Phase::Streaming(streaming), Some(last)) = (&self.phase, last)
             && self.settings.replication.advances_slot
         {
             streaming.stream.confirm(Position::from_offset(&last.offset)?.commit);

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use connect_api::data::{Text, Value};
+use connect_api::source::OffsetMap;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
@@ -14,13 +14,14 @@ use crate::wire::{self, DatabaseResult, Purpose};
 
 /// Dropping it ends the checks.
 pub(super) struct Monitor {
-    offset_entry: watch::Receiver<(Text, Value)>,
+    offset: watch::Receiver<OffsetMap>,
     _checks: JoinSet<()>,
 }
 
 impl Monitor {
     pub(super) fn start(settings: Arc<Settings>, mut drift: Drift) -> Self {
-        let (sender, offset_entry) = watch::channel(drift.offset_entry());
+        let (sender, mut offset) = watch::channel(drift.offset());
+        offset.mark_changed();
         let mut checks = JoinSet::new();
         checks.spawn(async move {
             loop {
@@ -28,15 +29,19 @@ impl Monitor {
                 if let Err(error) = check(&settings, &mut drift).await {
                     tracing::warn!("check replication slot {}: {error}", settings.replication.slot);
                 }
-                sender.send_replace(drift.offset_entry());
+                let latest = drift.offset();
+                if *sender.borrow() != latest {
+                    sender.send_replace(latest);
+                }
             }
         });
-        Self { offset_entry, _checks: checks }
+        Self { offset, _checks: checks }
     }
 
-    /// The fingerprint of the tables at the last check.
-    pub(super) fn offset_entry(&self) -> (Text, Value) {
-        self.offset_entry.borrow().clone()
+    /// The fingerprint of the tables, if it has changed since the last call.
+    pub(super) fn take_offset(&mut self) -> Option<OffsetMap> {
+        let offset = self.offset.borrow_and_update();
+        offset.has_changed().then(|| offset.clone())
     }
 }
 

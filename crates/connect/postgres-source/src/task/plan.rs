@@ -9,13 +9,18 @@ use connect_api::{Error, Result};
 
 use crate::config::{Replication, SnapshotMode};
 use crate::position::{Lsn, Position};
-use crate::server::ServerStatus;
 use crate::server::slot::Slot;
+use crate::server::{Divergence, ServerStatus};
 
 const HOW_TO_SNAPSHOT: &str = "to take a new snapshot, set snapshot.mode=when_needed, or run \
     `klamm connectors stop NAME`, `klamm connectors offsets --reset NAME` and `klamm connectors \
     resume NAME`. A snapshot does not remove rows that were deleted meanwhile, so empty the copies \
     of the tables first";
+const AFTER_UPGRADE: &str = "check that database.hostname names the right server. After \
+    pg_upgrade, nothing is lost if the connector had read all changes before, and the slot was \
+    kept or no captured table has been written since. Then run `klamm connectors stop NAME` and \
+    `klamm connectors offsets --reset NAME`, set snapshot.mode=no_data, and run `klamm connectors \
+    resume NAME` before writes continue. Otherwise, ";
 const AFTER_SNAPSHOT: &str = "; the new snapshot does not remove rows that were deleted meanwhile. \
     To remove them, empty the copies of the tables first, and take another snapshot";
 const HOW_TO_ACCEPT: &str = "; to continue from the slot, set offset.mismatch.strategy=trust_slot";
@@ -31,7 +36,7 @@ pub(super) struct Plan {
 pub(super) fn plan(
     replication: &Replication,
     offset: Option<Position>,
-    divergence: Option<String>,
+    divergence: Option<Divergence>,
     slot: Option<&Slot>,
     server: &ServerStatus,
 ) -> Result<Plan> {
@@ -56,14 +61,18 @@ pub(super) fn plan(
     let is_commit_known = offset.commit != Lsn::default();
     let lsn = offset.partial.filter(|_| !is_commit_known).map_or(offset.commit, |it| it.lsn);
     let (mut advice, wal_end) = (HOW_TO_SNAPSHOT.to_owned(), server.wal_end);
+    let is_other_system = matches!(divergence, Some(Divergence::OtherSystem { .. }));
+    let reason = divergence.as_ref().map(Divergence::to_string).unwrap_or_default();
     let (gap, is_accepted) = match usable {
         None if slot.is_some() => {
             ("was invalidated (see max_slot_wal_keep_size)".to_owned(), false)
         }
+        None if is_other_system => {
+            (format!("does not exist on this server, {reason}"), replication.drops_slot_on_stop)
+        }
         None => ("does not exist".to_owned(), replication.drops_slot_on_stop),
         Some(_) if divergence.is_some() => {
             advice += HOW_TO_ACCEPT;
-            let reason = divergence.unwrap_or_default();
             (format!("is on a restored or different server, {reason}"), replication.trusts_slot)
         }
         Some(_) if lsn > wal_end => {
@@ -80,12 +89,14 @@ pub(super) fn plan(
             return Ok(Plan { resume: Some(resume), takes_snapshot });
         }
     };
+    let (verb, first_advice) =
+        if is_other_system { ("may be", AFTER_UPGRADE) } else { ("are", "") };
     let message =
-        format!("replication slot {name} {gap}, so changes after offset {lsn} are unavailable");
+        format!("replication slot {name} {gap}, so changes after offset {lsn} {verb} unavailable");
     let takes_snapshot =
         takes_snapshot || mode == SnapshotMode::WhenNeeded && (!is_accepted || slot.is_none());
     if !takes_snapshot && !is_accepted {
-        let message = format!("{message}: {advice}");
+        let message = format!("{message}: {first_advice}{advice}");
         // A standby may only be behind, or have the primary's address during a switchover.
         let may_catch_up = server.is_standby && (lsn > wal_end || usable.is_none());
         return Err(if may_catch_up { Error::failed(message) } else { Error::permanent(message) });

@@ -5,16 +5,16 @@ use std::sync::Arc;
 use std::time::Duration;
 use std::{mem, vec};
 
-use connect_api::drops;
-use connect_api::source::OffsetMap;
-use connect_api::{Record, Result};
+use connect_api::data::{SchemaAndValue, Text};
+use connect_api::source::{OffsetMap, UNREAD_ROW_HEADER};
+use connect_api::{Header, Record, Result, drops};
 use tokio::time::{Instant, timeout_at};
 
 use crate::clock;
 use crate::config::Signal;
 use crate::events::{Decoder, Envelopes, TableDefinition};
 use crate::incremental::Snapshots;
-use crate::position::Position;
+use crate::position::{Lsn, Position};
 use crate::server::trail::Trail;
 use crate::server::{catalog, failure};
 use crate::wire::pgoutput::{Change, Message, Relation};
@@ -104,7 +104,7 @@ impl Streaming {
             let publication = &self.envelopes.settings.replication.publication;
             (
                 position,
-                entries.chain([self.trail.offset_entry(position.commit, publication)]).collect(),
+                entries.chain(self.trail.offset_entries(position.commit, publication)).collect(),
             )
         });
         Ok((mem::take(&mut self.decoder.records), offset))
@@ -178,15 +178,33 @@ impl Streaming {
                             break;
                         }
                     }
-                    message => {
-                        self.trail.note(lsn, &message);
-                        self.inspect(&message, snapshots)?;
-                        self.decoder.decode(lsn, message)?;
-                    }
+                    message => self.decode(lsn, message, snapshots)?,
                 },
             }
             if !self.decoder.is_in_transaction() {
                 snapshots.on_progress(&mut self.decoder)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn decode(&mut self, lsn: Lsn, message: Message, snapshots: &mut Snapshots) -> Result<()> {
+        self.trail.note(lsn, &message);
+        self.inspect(&message, snapshots)?;
+        // A copy that lacks the row cannot complete this update, and must wait for the snapshot.
+        let is_unread = matches!(
+            &message,
+            Message::Change { table_id, change: Change::Update { old: None, new } }
+                if new.contains(&Cell::Unchanged)
+                    && self.decoder.table_name(*table_id).is_some_and(|it| snapshots.is_unread(it))
+        );
+        let first = self.decoder.records.len();
+        self.decoder.decode(lsn, message)?;
+        if let Some(record) = self.decoder.records.get_mut(first) {
+            self.trail.note_record();
+            if is_unread {
+                let key = Text::from_static(UNREAD_ROW_HEADER);
+                record.headers.push(Header { key, value: SchemaAndValue::NULL });
             }
         }
         Ok(())

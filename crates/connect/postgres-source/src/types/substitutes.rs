@@ -34,6 +34,17 @@ impl Codec {
         self.parse(&text)
     }
 
+    /// Gives a required field a default where Debezium has none, because a registry accepts a new
+    /// required field only with a default. An expression that is not constant yields zero.
+    pub(crate) fn with_any_default(self, expression: &str) -> Self {
+        if !self.schema.default.is_null() {
+            return self;
+        }
+        let constant = constant(expression).and_then(|text| self.parse(&text.into()));
+        let default = constant.filter(|it| self.accepts(it)).unwrap_or_else(|| self.absent_value());
+        self.map_schema(|schema| schema.default_value(default))
+    }
+
     /// The value of a column that an old row does not contain.
     pub(crate) fn absent_value(&self) -> Value {
         match self.parser {
@@ -41,6 +52,14 @@ impl Codec {
             _ if !self.schema.default.is_null() => self.schema.default.clone(),
             Parser::Temporal(Temporal::ZonedTimestamp { .. }) => "1970-01-01T00:00:00Z".into(),
             _ => self.parse(&self.zero_text().into()).unwrap_or_default(),
+        }
+    }
+
+    /// A copy of a substitute. A struct gets the current schema, which may have changed since.
+    pub(crate) fn substitute(&self, value: &Value) -> Value {
+        match value {
+            Value::Struct(fields) => structure(&self.schema, fields.values().to_vec()),
+            _ => value.clone(),
         }
     }
 
@@ -124,6 +143,25 @@ fn literal(expression: &str) -> Option<String> {
     }
     let is_number = expression.bytes().all(|byte| byte.is_ascii_digit() || byte == b'.');
     (is_number || matches!(expression, "true" | "false")).then(|| expression.to_owned())
+}
+
+/// As [`literal`], but also for `(0)::numeric` and `ARRAY['a'::text]`.
+fn constant(expression: &str) -> Option<String> {
+    let expression = expression.trim_start_matches('(');
+    let Some(list) = expression.strip_prefix("ARRAY[") else {
+        let number = expression.split_once(")::").map(|(number, _)| number);
+        return number.and_then(literal).or_else(|| literal(expression));
+    };
+    let mut is_quoted = false;
+    let mut is_outside = |character, wanted| {
+        is_quoted ^= character == '\'';
+        !is_quoted && character == wanted
+    };
+    let list = &list[..list.find(|it| is_outside(it, ']'))?];
+    let items = list.split(|it| is_outside(it, ',')).filter(|item| !item.is_empty());
+    let quote = |text: String| format!("\"{}\"", text.replace('\\', r"\\").replace('"', "\\\""));
+    let items: Option<Vec<_>> = items.map(|item| literal(item.trim()).map(quote)).collect();
+    Some(format!("{{{}}}", items?.join(",")))
 }
 
 fn is_function_call(expression: &str) -> bool {

@@ -27,6 +27,22 @@ fn money_is_read_in_any_locale() {
 }
 
 #[test]
+fn a_required_column_of_any_type_gets_its_constant_default() {
+    for (name, expression, expected) in [
+        ("_text", "'{}'::text[]", "[]"),
+        ("_text", "ARRAY[]::text[]", "[]"),
+        ("_text", r#"ARRAY['a,"]'::text, 'it''s'::text]"#, r#"[a,"], it's]"#),
+        ("_text", "string_to_array(CURRENT_USER, ',')", "[]"),
+        ("int4", "(7)::integer", "7"),
+    ] {
+        let codec = codec("", name, -1).with_any_default(expression);
+        assert_eq!(codec.schema.default.to_string(), expected, "{expression}");
+    }
+    let numeric = codec("", "numeric", -1).with_any_default("1.5");
+    assert_eq!(numeric.schema.default.get("scale"), Some(&1.into()));
+}
+
+#[test]
 fn numerics_may_have_a_negative_scale_or_many_digits() {
     check(&codec("", "numeric", (5 << 16) + 0x7fe + 4), "12300", Some("1.23E+4"));
     let long = codec("", "numeric", -1).parse(&"100000000000000000000.00".into()).unwrap();

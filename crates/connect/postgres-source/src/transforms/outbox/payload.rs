@@ -66,6 +66,9 @@ impl Expansion {
             return Err("the elements of an array have different types".to_owned());
         }
         match first {
+            Json::Primitive(Type::Int32 | Type::Int64 | Type::Float64, _) => {
+                number_type(values).map(|kind| Some(Schema::optional(kind)))
+            }
             Json::Primitive(kind, _) => Ok(Some(Schema::optional(kind.clone()))),
             Json::Array(_) => self.array_schema(values, name),
             _ => self.object_schema(values, name).map(Some),
@@ -116,7 +119,11 @@ impl Expansion {
 
     fn value(&self, json: Json, schema: &Schema) -> Value {
         match (json, &schema.kind) {
-            (Json::Primitive(_, value), _) => value,
+            (Json::Primitive(_, value), kind) => match (value.as_i64(), kind) {
+                (Some(integer), Type::Int64) => integer.into(),
+                (Some(integer), Type::Float64) => (integer as f64).into(),
+                _ => value,
+            },
             (Json::Array(elements), Type::Array(schema)) => {
                 Value::Array(elements.into_iter().map(|it| self.value(it, schema)).collect())
             }
@@ -130,6 +137,21 @@ impl Expansion {
             }
             _ => Value::Null,
         }
+    }
+}
+
+/// The narrowest type that holds all these numbers. Many languages write 10.0 as 10.
+fn number_type(values: &[&Json]) -> Result<Type> {
+    let numbers = values.iter().filter_map(|json| match json {
+        Json::Primitive(kind, value) => Some((kind, value.as_i64())),
+        _ => None,
+    });
+    let has = |wanted: &Type| numbers.clone().any(|(kind, _)| kind == wanted);
+    let kind = [Type::Float64, Type::Int64].into_iter().find(has).unwrap_or(Type::Int32);
+    let is_large = |integer: i64| integer.unsigned_abs() > 1 << f64::MANTISSA_DIGITS;
+    match kind == Type::Float64 && numbers.clone().any(|(_, it)| it.is_some_and(is_large)) {
+        true => Err("an array has a fraction, and an integer that a double would round".to_owned()),
+        false => Ok(kind),
     }
 }
 
@@ -188,8 +210,11 @@ impl Json {
     }
 
     fn has_type_of(&self, other: &Self) -> bool {
+        let is_number = |kind: &Type| matches!(kind, Type::Int32 | Type::Int64 | Type::Float64);
         match (self, other) {
-            (Self::Primitive(left, _), Self::Primitive(right, _)) => left == right,
+            (Self::Primitive(left, _), Self::Primitive(right, _)) => {
+                left == right || is_number(left) && is_number(right)
+            }
             _ => discriminant(self) == discriminant(other),
         }
     }
@@ -273,6 +298,15 @@ mod tests {
     }
 
     #[test]
+    fn the_numbers_of_an_array_get_their_widest_type() {
+        let expanded = expand(r#"[{"price": 9.99, "size": 1}, {"price": 10, "size": 3000000000}]"#);
+        assert_eq!(
+            expanded.unwrap(),
+            "[Struct{price=9.99,size=1}, Struct{price=10.0,size=3000000000}]"
+        );
+    }
+
+    #[test]
     fn a_number_that_its_double_rounds_is_named_and_counted() {
         let exact = r#"{"a": [0.1, -0.0, 1.500000000000000000, 1E+2], "b": 9007199254740993}"#;
         let inexact = r#"{"1\"2": "3\\", "is": [true, false], "n": -4, "sum": 99999999999999.99,
@@ -290,7 +324,7 @@ mod tests {
     fn a_payload_without_an_exact_schema_is_not_expanded() {
         let deep = "[".repeat(100_000);
         for payload in [
-            r#"{"a": [1, 2.5]}"#,
+            r#"{"a": [9007199254740993, 2.5]}"#,
             r#"[{"a": 1}, {"a": "1"}]"#,
             r#"{"a": 9223372036854775808}"#,
             r#"{"a": -100000000000000000001}"#,
