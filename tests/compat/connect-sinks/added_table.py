@@ -92,6 +92,33 @@ def apply_keeps_a_requested_snapshot(stage: Stage) -> None:
     worker.delete("applied")
 
 
+def a_large_value_is_updated_before_its_snapshot(stage: Stage) -> None:
+    """Afterwards, a reset does not repeat the snapshot."""
+    db, worker, topic = stage.db, stage.worker, "early.public.embedded"
+    db.sql("""CREATE TABLE early (id int PRIMARY KEY); CREATE TABLE embedded (id int PRIMARY KEY, n int, vector real[]);
+        INSERT INTO embedded SELECT id, 0, ARRAY(SELECT random() FROM generate_series(1, 1536)) FROM generate_series(1, 2) id""")
+    source = db.source_config() | {"topic.prefix": "early", "slot.name": "early", "publication.name": "early"}
+    source |= {"publication.autocreate.mode": "filtered", "table.include.list": "public.early", "snapshot.mode": "no_data"}
+    stage.produce(topic, [])
+    worker.put("early", source)
+    until("the source streams", lambda: worker.offsets("early"))
+    worker.put("early", source | {"table.include.list": "public.early,public.embedded"})
+    stage.expect_log("table public.embedded is newly included")
+    db.sql("UPDATE embedded SET n = 1 WHERE id = 2")
+    sink = json.loads((EXAMPLE / "sink.json").read_text())["config"] | db.sink_config()
+    worker.put("early-sink", sink | {"topics": topic, "table.name.format": "embedded_copy"})
+    stage.expect_log(f"offset 0 of topic {topic} updates a part of a missing row")
+    subprocess.run([stage.klamm, "connectors", "snapshot", "--url", worker.url, "early", "public.embedded"], check=True)
+    stage.expect_rows(DIGEST.format("embedded_copy"), db.sql(DIGEST.format("embedded")))
+    worker.stop_connector("early")
+    position, tables = worker.offsets("early")
+    assert "klamm_types" not in position["offset"] and "embedded" in tables["offset"]["klamm_types"]
+    worker.call("DELETE", "/connectors/early/offsets")
+    assert worker.call("GET", "/connectors/early/config")["klamm.signals"] == "[]"
+    for connector in ("early", "early-sink"):
+        worker.delete(connector)
+
+
 def a_table_joins(stage: Stage) -> None:
     join(stage, "joins", 20_000, 2)
 
@@ -100,5 +127,5 @@ def a_large_table_joins(stage: Stage) -> None:
     join(stage, "large_join", 500_000, 5)
 
 
-CHECKS = [apply_keeps_a_requested_snapshot, a_table_joins]
+CHECKS = [apply_keeps_a_requested_snapshot, a_large_value_is_updated_before_its_snapshot, a_table_joins]
 LONG_CHECKS = [a_large_table_joins]

@@ -133,6 +133,31 @@ def placeholders_without_a_row(stage: Stage) -> None:
     stage.expect_rows("SELECT t, n FROM toast WHERE id = 4", "new|{7}")
 
 
+def strict_columns_get_a_remedy(stage: Stage) -> None:
+    """No row is skipped for a column that every record lacks."""
+    stage.db.sql("CREATE TABLE strict (id int PRIMARY KEY, dropped text NOT NULL, email text UNIQUE)")
+    stage.produce("strict", [keyed(1, email="a")])
+    stage.jdbc_sink("strict", UPSERT | {"errors.tolerance": "all"})
+    stage.expect_failure("strict", """ALTER TABLE "strict" ALTER "dropped" DROP NOT NULL""", "klamm.auto.relax=true")
+    stage.expect_log('column "email" of table "strict" is unique')
+    stage.jdbc_sink("strict", UPSERT | {"klamm.auto.relax": True})
+    stage.produce("strict", [keyed(2**40, email="b"), keyed(3, email="a")])
+    stage.expect_failure("strict", "offset 2", "klamm.exactly.once=true")
+    stage.db.sql("ALTER TABLE strict DROP CONSTRAINT strict_email_key")
+    stage.expect_rows("SELECT id FROM strict ORDER BY 1", f"1\n3\n{2**40}")
+
+
+def extra_values_need_no_column(stage: Stage) -> None:
+    extra = {"_klamm_extra": ({"type": "string", "name": "io.debezium.data.Json"}, '{"/b": 1}')}
+    stage.db.sql("CREATE TABLE fixed (id int PRIMARY KEY, a int)")
+    stage.produce("extra", [keyed(1, a=1), keyed(1, a=2, **extra), keyed(2, a=3, **extra), keyed(1, a=4)])
+    stage.jdbc_sink("extra", UPSERT | {"auto.evolve": True})
+    stage.jdbc_sink("extra", UPSERT | {"table.name.format": "fixed"}, name="fixed")
+    stage.expect_rows("TABLE extra ORDER BY 1", '1|4|\n2|3|{"/b": 1}')
+    stage.expect_rows("TABLE fixed ORDER BY 1", "1|4\n2|3")
+    stage.expect_log('table "fixed" lacks the jsonb column')
+
+
 def lost_commit_responses(stage: Stage) -> None:
     stage.produce("lost", [keyed(n, a=1) for n in range(1500)], partitions=2)
     with serving(CommitDropper(stage.db.port)) as proxy:
@@ -289,6 +314,8 @@ CHECKS = [
     read_only_target_loses_nothing,
     bad_rows_are_isolated,
     placeholders_without_a_row,
+    strict_columns_get_a_remedy,
+    extra_values_need_no_column,
     lost_commit_responses,
     stored_offsets_are_altered_and_reset,
     recreated_topic,

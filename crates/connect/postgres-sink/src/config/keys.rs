@@ -68,6 +68,8 @@ fn writes() -> Vec<Key> {
         Key::new("batch.size", Int, "The most rows in one request.").default("3000").at_least(0),
         Key::new("auto.create", Boolean, "Whether missing tables are created.").default("false"),
         Key::new("auto.evolve", Boolean, "Whether missing columns are added.").default("false"),
+        Key::new("klamm.auto.relax", Boolean, "Whether columns are widened and made nullable.")
+            .default("false"),
         Key::new("max.retries", Int, "Retries during an outage before the task fails.")
             .default("10")
             .at_least(0),

@@ -89,6 +89,8 @@ fn mapping(parsed: &ParsedConfig) -> Result<Mapping, KeyError> {
         deletes: parsed.boolean("delete.enabled"),
         creates_tables: parsed.boolean("auto.create"),
         adds_columns: parsed.boolean("auto.evolve"),
+        relaxes_columns: parsed.boolean("klamm.auto.relax"),
+        may_repeat: !parsed.boolean("klamm.exactly.once"),
         placeholder: parsed.string("klamm.unavailable.value.placeholder").to_owned(),
         table_format: parsed.string("table.name.format").to_owned(),
         names: Names { folds_case: parsed.string("quote.sql.identifiers") == "never" },

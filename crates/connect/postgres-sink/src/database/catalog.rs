@@ -6,10 +6,10 @@ use std::collections::{HashMap, HashSet};
 
 use connect_api::drops;
 use connect_api::{Error, Result};
-use connect_postgres::{quote_identifier, quote_literal};
+use connect_postgres::{DatabaseError, quote_identifier, quote_literal};
 
 use super::session::{Session, cell};
-use crate::sql::{ColumnType, Layout, Mapping, Table, TableColumn};
+use crate::sql::{ColumnType, Declaration, Layout, Mapping, Table, TableColumn};
 
 /// Bounds the cache when table names contain a date.
 const TABLES_MAX: usize = 10_000;
@@ -29,7 +29,13 @@ impl Catalog {
         mapping: &Mapping,
         layout: &mut Layout<'_>,
     ) -> Result<bool> {
-        if let Some(table) = self.tables.get(&layout.table).filter(|table| table.bind(layout)) {
+        let relaxation = |table: &Table, layout: &Layout<'_>| {
+            mapping.relaxes_columns.then(|| table.relax_statement(layout, mapping))?
+        };
+        if let Some(table) = self.tables.get(&layout.table)
+            && table.bind(layout, mapping)
+            && relaxation(table, layout).is_none()
+        {
             let hazards = table.hazards(layout, mapping);
             self.report_hazards(hazards);
             return Ok(true);
@@ -37,14 +43,17 @@ impl Catalog {
         if self.tables.len() >= TABLES_MAX {
             *self = Self::default();
         }
-        // Another task may create the table first, with fewer columns: create, alter, then read.
-        for _ in 0..3 {
+        // Another task may create the table first, with fewer columns: create, add, relax, read.
+        for _ in 0..4 {
             let statement = match describe(session, &layout.table).await? {
-                Some(table) if table.bind(layout) => {
-                    self.report_hazards(table.hazards(layout, mapping));
-                    self.tables.insert(layout.table.clone(), table);
-                    return Ok(true);
-                }
+                Some(table) if table.bind(layout, mapping) => match relaxation(&table, layout) {
+                    Some(statement) => statement,
+                    None => {
+                        self.report_hazards(table.hazards(layout, mapping));
+                        self.tables.insert(layout.table.clone(), table);
+                        return Ok(true);
+                    }
+                },
                 Some(table) => table.alter_statement(layout, mapping)?,
                 None if layout.is_delete() && mapping.creates_tables => return Ok(false),
                 None => Table::create_statement(layout, mapping)?,
@@ -52,6 +61,19 @@ impl Catalog {
             session.define(&layout.table, &statement).await?;
         }
         Err(Error::retriable(format!("table {} is being altered concurrently", layout.table)))
+    }
+
+    /// The error for a row of a bound layout that the server has rejected.
+    pub(super) fn explain(
+        &self,
+        mapping: &Mapping,
+        layout: &Layout<'_>,
+        error: &DatabaseError,
+    ) -> Error {
+        match self.tables.get(&layout.table) {
+            Some(table) => table.explain(layout, mapping, error),
+            None => Error::data(error.to_string()),
+        }
     }
 
     pub(super) fn forget_tables(&mut self, names: &HashSet<String>) {
@@ -87,8 +109,19 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
          (typcategory = 'A')::text, CASE WHEN 'money'::regtype IN (atttypid, typelem) \
            THEN scale(0::money::numeric) ELSE atttypmod END, (attgenerated <> '')::text, \
          (attidentity = 'a')::text, EXISTS (SELECT FROM pg_constraint \
-           WHERE conrelid = attrelid AND contype = 'f' AND attnum = ANY (conkey))::text \
-         FROM resolved JOIN pg_type ON oid = atttypid AND typtype <> 'd'",
+           WHERE conrelid = attrelid AND contype = 'f' AND attnum = ANY (conkey))::text, \
+         EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisunique \
+           AND NOT indisprimary AND attnum = ANY (indkey))::text, \
+         CASE WHEN own_type = atttypid THEN ltrim(typname, '_') ELSE '' END, \
+         rtrim(format_type(atttypid, NULL), '[]'), (own_not_null IS TRUE AND NOT EXISTS ( \
+           SELECT FROM pg_index WHERE indrelid = attrelid AND (indisprimary OR indisreplident) \
+           AND attnum = ANY (indkey)))::text, (own_default IS TRUE)::text \
+         FROM resolved JOIN pg_type ON oid = atttypid AND typtype <> 'd' \
+         LEFT JOIN LATERAL (SELECT a.atttypid, a.attnotnull, a.atthasdef \
+           FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid AND relkind IN ('r', 'p') \
+           WHERE (a.attrelid, a.attnum) = (resolved.attrelid, resolved.attnum) \
+             AND a.attgenerated = '' AND a.attidentity = '' \
+         ) own(own_type, own_not_null, own_default) ON true",
         quote_literal(table)
     );
     let rows = session.transact(&query).await.map_err(|error| {
@@ -103,6 +136,14 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
             is_generated: cell(row, 4)?,
             is_identity: cell(row, 5)?,
             has_foreign_key: cell(row, 6)?,
+            is_unique: cell(row, 7)?,
+            declaration: Declaration {
+                type_name: cell(row, 8)?,
+                type_label: cell(row, 9)?,
+                modifier: cell(row, 3)?,
+                rejects_null: cell(row, 10)?,
+                has_default: cell(row, 11)?,
+            },
         };
         columns.insert(quote_identifier(&cell::<String>(row, 0)?), column);
     }

@@ -11,6 +11,7 @@ use std::sync::Arc;
 
 use connect_api::drops;
 use connect_api::sink::{LogIdentity, Offsets, SinkContext, SinkRecord};
+use connect_api::source::UNREAD_ROW_HEADER;
 use connect_api::{Error, ErrorKind, Result, TopicPartition};
 use connect_postgres::{Cause, DatabaseError};
 
@@ -39,6 +40,8 @@ struct Transaction<'a> {
     rejected: Vec<(&'a SinkRecord, Error)>,
     /// The updates that have found no row.
     unmatched: Vec<&'a SinkRecord>,
+    /// The incomplete updates of rows that a snapshot has yet to send.
+    unread: Vec<&'a SinkRecord>,
 }
 
 impl Writer {
@@ -70,7 +73,7 @@ impl Writer {
         if !transaction.try_commit().await? {
             catalog.forget_tables(&tables);
             let mut transaction = self.begin(&session, &mut catalog, records).await?;
-            transaction.isolate(&*self.context).await?;
+            transaction.isolate(&*self.context, &catalog, &self.config.mapping).await?;
             if self.offsets.is_some() {
                 // The stored offsets must not pass a dead letter that is not durable.
                 self.context.commit(Offsets::new()).await?;
@@ -99,6 +102,7 @@ impl Writer {
             request_rows_max: self.config.request_rows_max,
             rejected: Vec::new(),
             unmatched: Vec::new(),
+            unread: Vec::new(),
         };
         for record in records {
             match transaction.add(catalog, &self.config.mapping, record).await {
@@ -147,7 +151,12 @@ impl<'a> Transaction<'a> {
     }
 
     /// Writes the valid records, and reports the others, which it finds by bisection.
-    async fn isolate(&mut self, context: &dyn SinkContext) -> Result<()> {
+    async fn isolate(
+        &mut self,
+        context: &dyn SinkContext,
+        catalog: &Catalog,
+        mapping: &Mapping,
+    ) -> Result<()> {
         for (record, error) in take(&mut self.rejected) {
             context.report(record, error)?;
         }
@@ -168,18 +177,26 @@ impl<'a> Transaction<'a> {
                 Err(error) => error,
             };
             let action = format!("write to table {}", self.batch.table_of(&rows[0]));
-            let error = error.context(&action);
             match (rows, error.cause) {
                 ([row], Cause::Row) if error.message.contains(NO_MARKER) => {
-                    if !self.batch.is_deleted_later(row) {
+                    if row.record.record.headers.iter().any(|it| it.key == UNREAD_ROW_HEADER) {
+                        self.unread.push(row.record);
+                    } else if !self.batch.is_deleted_later(row) {
                         context
                             .report(row.record, Error::data(format!("{action}: {NO_MARKER}")))?;
                     }
                 }
-                ([row], Cause::Row) => {
-                    context.report(row.record, Error::data(error.to_string()))?
+                ([row], cause) if cause != Cause::Unavailable => {
+                    let explained = catalog.explain(mapping, self.batch.layout_of(row), &error);
+                    let message = format!("{action}: {}", explained.message);
+                    match (cause, explained.kind) {
+                        (Cause::Row, ErrorKind::Data) => {
+                            context.report(row.record, Error::data(message))?
+                        }
+                        _ => return Err(Error::failed(message)),
+                    }
                 }
-                ([_], _) | (_, Cause::Unavailable) => return Err(error.into()),
+                (_, Cause::Unavailable) => return Err(error.context(&action).into()),
                 _ => pending.extend(rows.chunks(rows.len().div_ceil(2)).rev()),
             }
             self.session.run("ROLLBACK TO s").await?;
@@ -231,6 +248,15 @@ impl<'a> Transaction<'a> {
         }
         if !self.batch.rounded.is_empty() {
             drops::count("rounded-column", self.batch.rounded.len() as u64);
+        }
+        for SinkRecord { origin, .. } in take(&mut self.unread) {
+            drops::report("unread-row", || {
+                let (topic, offset) = (&origin.topic, origin.offset);
+                format!(
+                    "offset {offset} of topic {topic} updates a part of a missing row, which \
+                     arrives with the snapshot of its table; see `klamm connectors snapshot`"
+                )
+            });
         }
         for SinkRecord { origin, .. } in take(&mut self.unmatched) {
             drops::report("unmatched-update", || {

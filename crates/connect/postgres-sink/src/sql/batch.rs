@@ -112,6 +112,10 @@ impl<'a> Batch<'a> {
         self.layouts.iter().map(|layout| layout.table.clone()).collect()
     }
 
+    pub(crate) fn layout_of(&self, row: &Row<'_>) -> &Layout<'a> {
+        &self.layouts[row.layout]
+    }
+
     pub(crate) fn table_of(&self, row: &Row<'_>) -> &str {
         &self.layouts[row.layout].table
     }

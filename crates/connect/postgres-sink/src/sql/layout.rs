@@ -3,13 +3,16 @@
 use std::borrow::Cow;
 use std::collections::HashSet;
 
-use connect_api::data::{Schema, SchemaAndValue, Type, Value};
+use connect_api::data::{EXTRA_FIELD, Schema, SchemaAndValue, Type, Value};
 use connect_api::sink::SinkRecord;
 use connect_api::{Error, Record, Result};
 
 use super::literal::Conversion;
 use super::mapping::{KeyMode, Mapping};
 use super::types::{ColumnType, FieldType};
+
+/// The column for [`EXTRA_FIELD`], which only some records of a topic have.
+pub(super) const EXTRA_COLUMN: &str = "\"_klamm_extra\"";
 
 pub(crate) struct Layout<'a> {
     /// The record that the layout was derived from.
@@ -19,6 +22,7 @@ pub(crate) struct Layout<'a> {
     pub(super) keys: Vec<Column>,
     /// The columns outside the primary key.
     pub(super) values: Vec<Column>,
+    pub(super) omits_extra_values: bool,
 }
 
 pub(super) struct Column {
@@ -34,6 +38,7 @@ pub(super) struct Column {
 
 #[derive(Clone, Copy)]
 enum Source {
+    Null,
     Topic,
     Partition,
     Offset,
@@ -63,7 +68,7 @@ impl<'a> Layout<'a> {
             }
         }
         values.retain(|column| keys.iter().all(|key| key.name != column.name));
-        let layout = Self { sample: record, table, keys, values };
+        let layout = Self { sample: record, table, keys, values, omits_extra_values: false };
         let mut names = HashSet::new();
         if let Some(column) = layout.columns().find(|column| !names.insert(&column.name)) {
             return Err(Error::data(format!("two fields map to column {}", column.name)));
@@ -72,6 +77,23 @@ impl<'a> Layout<'a> {
             return Err(Error::data("the record has no field to write; check fields.whitelist"));
         }
         Ok(layout)
+    }
+
+    /// A record without extra values clears those of its row. A table without that column takes
+    /// the record without them, unless the sink may add the column.
+    pub(super) fn fit_extra_column(&mut self, has_column: bool, mapping: &Mapping) {
+        match self.values.iter().position(|it| it.name == EXTRA_COLUMN) {
+            Some(index)
+                if !has_column && (!mapping.adds_columns || self.values[index].is_added()) =>
+            {
+                self.omits_extra_values = !self.values.remove(index).is_added();
+            }
+            None if has_column && !self.is_delete() && mapping.value_fields.is_empty() => {
+                let schema = Schema::optional(Type::String);
+                self.values.extend(Column::new(mapping, EXTRA_FIELD, &schema, Source::Null));
+            }
+            _ => {}
+        }
     }
 
     pub(super) fn is_for(&self, record: &Record) -> bool {
@@ -107,6 +129,10 @@ impl Column {
         })
     }
 
+    const fn is_added(&self) -> bool {
+        matches!(self.source, Source::Null)
+    }
+
     /// `record` must be one that the column's layout is for.
     pub(super) fn value<'a>(&'a self, record: &'a SinkRecord, mapping: &Mapping) -> Cow<'a, Value> {
         let SinkRecord { record, origin } = record;
@@ -114,6 +140,7 @@ impl Column {
             &data.value.as_struct().expect("the layout is for this struct").values()[index]
         };
         let value = match self.source {
+            Source::Null => return Cow::Owned(Value::Null),
             Source::Topic => return Cow::Owned((*origin.topic).into()),
             Source::Partition => return Cow::Owned(origin.partition.into()),
             Source::Offset => return Cow::Owned(origin.offset.into()),
@@ -173,7 +200,10 @@ fn key_fields(
         return Err(Error::data(format!("the {part} has no field for the primary key")));
     }
     if mapping.key_fields.is_empty() {
-        return (0..fields.len()).map(column).collect();
+        return (0..fields.len())
+            .filter(|at| fields[*at].name != EXTRA_FIELD)
+            .map(column)
+            .collect();
     }
     let missing = |name| Error::data(format!("the {part} lacks the field {name:?} of pk.fields"));
     let names = mapping.key_fields.iter();

@@ -13,6 +13,9 @@ pub(crate) struct Mapping {
     pub(crate) deletes: bool,
     pub(crate) creates_tables: bool,
     pub(crate) adds_columns: bool,
+    pub(crate) relaxes_columns: bool,
+    /// Whether records can be written again after a crash.
+    pub(crate) may_repeat: bool,
     /// Debezium's substitute for a large value that an update did not change; empty for none.
     pub(crate) placeholder: String,
     pub(crate) table_format: String,

@@ -8,9 +8,10 @@ use std::collections::{HashMap, HashSet};
 use connect_api::data::Type;
 use connect_api::{Error, Result};
 
-use super::layout::{Column, Layout};
+use super::layout::{Column, EXTRA_COLUMN, Layout};
 use super::literal::Conversion;
 use super::mapping::{InsertMode, Mapping};
+use super::relaxing::Declaration;
 use super::types::{ColumnType, sql_type};
 
 /// The columns of a table, by quoted name.
@@ -22,6 +23,9 @@ pub(crate) struct TableColumn {
     pub(crate) is_generated: bool,
     pub(crate) is_identity: bool,
     pub(crate) has_foreign_key: bool,
+    /// Whether a unique index other than the primary key has it.
+    pub(crate) is_unique: bool,
+    pub(crate) declaration: Declaration,
 }
 
 impl Table {
@@ -46,7 +50,10 @@ impl Table {
         let table = &layout.table;
         let is_missing = |column: &&Column| !self.0.contains_key(&column.name);
         if let Some(Column { name, .. }) = layout.keys.iter().find(is_missing) {
-            return Err(Error::failed(format!("table {table} lacks the key column {name}")));
+            let remedy = "rename or add it, and make it part of the primary key";
+            return Err(Error::failed(format!(
+                "table {table} lacks the key column {name}; {remedy}"
+            )));
         }
         let mut actions = Vec::new();
         for column in layout.values.iter().filter(is_missing) {
@@ -70,7 +77,8 @@ impl Table {
 
     /// Gives `layout` the types of the columns, and removes those that the server computes. Returns
     /// false if a column is missing.
-    pub(crate) fn bind(&self, layout: &mut Layout<'_>) -> bool {
+    pub(crate) fn bind(&self, layout: &mut Layout<'_>, mapping: &Mapping) -> bool {
+        layout.fit_extra_column(self.0.contains_key(EXTRA_COLUMN), mapping);
         for column in layout.keys.iter_mut().chain(&mut layout.values) {
             let Some(existing) = self.0.get(&column.name) else { return false };
             let precision = existing.column_type.precision;
@@ -86,12 +94,29 @@ impl Table {
     pub(crate) fn hazards(&self, layout: &Layout<'_>, mapping: &Mapping) -> Vec<String> {
         let updates = mapping.insert_mode != InsertMode::Insert && mapping.value_fields.is_empty();
         let (table, mut hazards) = (&layout.table, Vec::new());
+        if layout.omits_extra_values {
+            hazards.push(format!(
+                "table {table} lacks the jsonb column {EXTRA_COLUMN}, so it loses the values that \
+                 the records' schema cannot hold; add it, or set auto.evolve=true"
+            ));
+        }
         let written: HashSet<_> = layout.columns().map(|column| &column.name).collect();
         for (name, column) in self.0.iter().filter(|_| !layout.is_delete()) {
             if updates && !column.is_generated && !column.is_identity && !written.contains(name) {
                 hazards.push(format!(
                     "records lack column {name} of table {table}, so it keeps its values; drop or \
                      rename it if the source has done so"
+                ));
+            }
+            let is_key = layout.keys.iter().any(|key| key.name == *name);
+            if column.is_unique
+                && !is_key
+                && mapping.may_repeat
+                && mapping.insert_mode != InsertMode::Insert
+            {
+                hazards.push(format!(
+                    "column {name} of table {table} is unique, so a record that is repeated after \
+                     a crash can collide with a later row; set klamm.exactly.once=true"
                 ));
             }
             if column.has_foreign_key {

@@ -27,7 +27,7 @@ fn sql(settings: &str, schema: Schema, column: &str, rows: &[(i32, Value)]) -> R
     let (table, mut batch, mut sql) = (Table(columns.into()), Batch::new(&mapping), String::new());
     for record in &records {
         let mut layout = Layout::new(&mapping, &record.record)?;
-        assert!(table.bind(&mut layout));
+        assert!(table.bind(&mut layout, &mapping));
         let index = batch.layout_for(&record.record).unwrap_or_else(|| batch.add_layout(layout));
         batch.push(index, record)?;
     }

@@ -1,0 +1,181 @@
+//! The statements that let a table follow the migrations of its source.
+//!
+//! Invariant: a statement that runs by itself only removes `NOT NULL`, or gives a column a type
+//! that holds all its values. Any other change is advice in an error.
+
+use connect_api::Error;
+use connect_api::data::{Schema, Type};
+use connect_postgres::DatabaseError;
+
+use super::layout::{Column, Layout};
+use super::mapping::{InsertMode, Mapping};
+use super::table::Table;
+use super::types::sql_type;
+
+const NOT_NULL_VIOLATION: &str = "23502";
+const UNIQUE_VIOLATION: &str = "23505";
+const NO_MATCHING_CONSTRAINT: &str = "42P10";
+/// The length header that the modifier of a `numeric` includes.
+const MODIFIER_OFFSET: i32 = 4;
+
+/// What `ALTER TABLE` can change about a column. A view's columns have the default value.
+#[derive(Default)]
+pub(crate) struct Declaration {
+    /// The name in `pg_type` without the underscore of an array; empty for a domain.
+    pub(crate) type_name: String,
+    /// The name in the server's messages.
+    pub(crate) type_label: String,
+    pub(crate) modifier: i32,
+    /// Whether it is `NOT NULL` and outside the primary key.
+    pub(crate) rejects_null: bool,
+    pub(crate) has_default: bool,
+}
+
+impl Table {
+    /// The statement after which the table holds every record of `layout`, if it needs one.
+    pub(crate) fn relax_statement(&self, layout: &Layout<'_>, mapping: &Mapping) -> Option<String> {
+        let widenings = layout.columns().filter_map(|column| {
+            let wider = wider_type(&self.0.get(&column.name)?.declaration, column)?;
+            Some(retype(column, wider))
+        });
+        alter(layout, self.null_relaxations(layout, mapping, "").chain(widenings))
+    }
+
+    /// The error for a row that the server has rejected, with the remedy if the table may be the
+    /// cause. If every row would be rejected, it is not the record's error, so none is skipped.
+    pub(crate) fn explain(
+        &self,
+        layout: &Layout<'_>,
+        mapping: &Mapping,
+        error: &DatabaseError,
+    ) -> Error {
+        let (code, message) = (error.code.as_deref().unwrap_or_default(), &error.message);
+        let setting = |helps| match helps && !mapping.relaxes_columns {
+            true => ", or set klamm.auto.relax=true",
+            false => "",
+        };
+        match code {
+            NOT_NULL_VIOLATION => {
+                let Some(statement) =
+                    alter(layout, self.null_relaxations(layout, mapping, message))
+                else {
+                    return Error::data(error.to_string());
+                };
+                let text = format!(
+                    "{error}; if the source has changed, run `{statement}`{}",
+                    setting(true)
+                );
+                let is_written = layout.columns().any(|it| names_column(message, &it.name));
+                if is_written { Error::data(text) } else { Error::failed(text) }
+            }
+            UNIQUE_VIOLATION if mapping.may_repeat && mapping.insert_mode != InsertMode::Insert => {
+                Error::data(format!(
+                    "{error}; a record that is repeated after a crash can collide with a later \
+                     row. Drop the constraint until the sink has caught up, and set \
+                     klamm.exactly.once=true to prevent repetitions"
+                ))
+            }
+            NO_MATCHING_CONSTRAINT => {
+                let keys =
+                    Vec::from_iter(layout.keys.iter().map(|key| key.name.as_str())).join(",");
+                Error::failed(format!("{error}; give the table the primary key ({keys})"))
+            }
+            _ if code.starts_with("22") => {
+                let mut is_widening = true;
+                let retypings = layout.columns().filter_map(|column| {
+                    let declared = &self.0.get(&column.name)?.declaration;
+                    let wanted = sql_type(&column.schema);
+                    let is_meant =
+                        !declared.type_name.is_empty() && message.contains(&declared.type_label);
+                    let wider = wider_type(declared, column);
+                    let new = wider
+                        .or((declared.type_name != wanted).then_some(wanted))
+                        .filter(|_| is_meant)?;
+                    is_widening &= wider.is_some();
+                    Some(retype(column, new))
+                });
+                Error::data(match alter(layout, retypings) {
+                    Some(statement) => format!(
+                        "{error}; if the source's type has changed, run `{statement}`{}",
+                        setting(is_widening)
+                    ),
+                    None => error.to_string(),
+                })
+            }
+            _ => Error::data(error.to_string()),
+        }
+    }
+
+    /// For the columns that `layout` can leave null. A `message` of the server selects one.
+    fn null_relaxations(
+        &self,
+        layout: &Layout<'_>,
+        mapping: &Mapping,
+        message: &str,
+    ) -> impl Iterator<Item = String> + use<> {
+        let inserts = !layout.is_delete() && mapping.insert_mode != InsertMode::Update;
+        let strict = self.0.iter().filter(|(_, it)| it.declaration.rejects_null);
+        let relaxed = strict.filter(|(name, existing)| {
+            (message.is_empty() || names_column(message, name))
+                && match layout.columns().find(|it| it.name == **name) {
+                    Some(column) => column.schema.is_optional,
+                    None => inserts && !existing.declaration.has_default,
+                }
+        });
+        let mut actions =
+            Vec::from_iter(relaxed.map(|(name, _)| format!("ALTER {name} DROP NOT NULL")));
+        actions.sort_unstable();
+        actions.into_iter()
+    }
+}
+
+/// The server's message quotes the column before the table, which may have the same name as another
+/// column. Some translations use other quotation marks.
+fn names_column(message: &str, quoted: &str) -> bool {
+    let name = quoted.trim_matches('"').replace("\"\"", "\"");
+    let is_mark = |it| matches!(it, '"' | '»' | '«');
+    let after_mark = message.split_once(is_mark).map_or("", |(_, rest)| rest.trim_start());
+    after_mark.strip_prefix(&name).is_some_and(|rest| rest.trim_start().starts_with(is_mark))
+}
+
+fn alter(layout: &Layout<'_>, actions: impl Iterator<Item = String>) -> Option<String> {
+    let actions = Vec::from_iter(actions);
+    (!actions.is_empty()).then(|| format!("ALTER TABLE {} {}", layout.table, actions.join(", ")))
+}
+
+fn retype(Column { name, column_type, .. }: &Column, type_name: &str) -> String {
+    let new = format!("{type_name}{}", if column_type.is_array { "[]" } else { "" });
+    format!("ALTER {name} TYPE {new} USING {name}::{new}")
+}
+
+/// A type for the values of both the column and its field, if the column's own is too narrow.
+fn wider_type(declared: &Declaration, column: &Column) -> Option<&'static str> {
+    let wanted = sql_type(&column.schema);
+    match (declared.type_name.as_str(), wanted) {
+        _ if column.column_type.is_array != matches!(column.schema.kind, Type::Array(_)) => None,
+        ("int2", "int4" | "int8" | "float4")
+        | ("int4", "int8")
+        | ("int2" | "int4" | "float4", "float8")
+        | ("int2" | "int4" | "int8" | "float4" | "float8", "numeric")
+        | ("date", "timestamp") => Some(wanted),
+        ("int4", "float4") => Some("float8"),
+        ("int8", "float4" | "float8") => Some("numeric"),
+        ("numeric", "numeric") if !holds(declared.modifier, &column.schema) => Some(wanted),
+        _ => None,
+    }
+}
+
+/// Whether a `numeric` with this modifier holds every decimal of a schema.
+fn holds(modifier: i32, schema: &Schema) -> bool {
+    if let Type::Array(items) = &schema.kind {
+        return holds(modifier, items);
+    }
+    let number = |name| schema.parameter_value(name)?.parse::<i32>().ok();
+    let (precision, scale) =
+        ((modifier - MODIFIER_OFFSET) >> 16, (modifier - MODIFIER_OFFSET) & 0x7ff);
+    let field = number("connect.decimal.precision").zip(number("scale"));
+    modifier < 0
+        || field.is_some_and(|(digits, fraction)| {
+            fraction <= scale && digits.saturating_sub(fraction) <= precision - scale
+        })
+}
