@@ -132,6 +132,7 @@ const LONG_SCENARIOS: &[Stage] = &[
         name: "schema-formats-long",
         work: |root| run_python(root, "schemas", &["formats", "10000", "fresh"]),
     },
+    Stage { name: "schema-public", work: |root| run_python(root, "schemas", &["public"]) },
     Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "16") },
     Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
@@ -217,7 +218,7 @@ fn fetch_kafka(root: &Path) -> Result<()> {
 }
 
 /// Tests the binary that the packages and the image contain. Unlike the build of the other
-/// scenarios, this binary is optimized, aborts at a panic and embeds the console's pages.
+/// scenarios, this binary is optimized, and embeds the console's pages.
 fn check_release_binary(root: &Path) -> Result<()> {
     dist::run(root, &["--pgo", "binary"].map(str::to_owned))?;
     let program = root.join("target/dist/klamm");
