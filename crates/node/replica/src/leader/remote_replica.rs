@@ -2,6 +2,11 @@
 
 use protocol::ids::{BrokerEpoch, Offset};
 
+/// A connection's pipelined requests are limited to about a second of work, and each takes two
+/// fetches. A follower whose fetches take this much longer than its round trip therefore holds
+/// producers back, even if each fetch gets all records.
+const PROMPT_MS_MAX: u64 = 500;
+
 /// A follower as its leader sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub(super) struct RemoteReplica {
@@ -14,6 +19,10 @@ pub(super) struct RemoteReplica {
     /// The last time when the follower had everything that the leader had then; none if it never
     /// did.
     last_caught_up_ms: Option<u64>,
+    /// The last of those times that the follower has confirmed within [`PROMPT_MS_MAX`].
+    last_kept_up_ms: Option<u64>,
+    /// The shortest time in which the follower has fetched records and asked for the next ones.
+    round_trip_ms: Option<u64>,
     /// The last time when the follower made progress while producers waited for it.
     last_paced_ms: Option<u64>,
     /// Whether the follower has held producers back for long, and has not caught up since.
@@ -59,6 +68,7 @@ impl RemoteReplica {
         *self = Self {
             broker_epoch: self.broker_epoch,
             last_caught_up_ms: is_in_sync.then_some(now_ms),
+            last_kept_up_ms: is_in_sync.then_some(now_ms),
             last_fetch_ms: now_ms,
             leader_end_at_last_fetch: Some(leader_end),
             ..Self::default()
@@ -75,6 +85,7 @@ impl RemoteReplica {
     /// was away is no sign of that: acknowledgements would wait for all that it has missed since.
     pub(super) const fn forget_caught_up(&mut self) {
         self.last_caught_up_ms = None;
+        self.last_kept_up_ms = None;
         self.last_paced_ms = None;
         self.leader_end_at_last_fetch = None;
     }
@@ -84,6 +95,13 @@ impl RemoteReplica {
         let is_advancing = offset > self.log_end_offset
             || offset >= self.leader_end_at_last_fetch
             || self.progress == Progress::Skipped;
+        let had_records = self.log_end_offset.is_some_and(|end| {
+            end < fetched.fetch_offset && Some(end) < self.leader_end_at_last_fetch
+        });
+        if had_records {
+            let elapsed_ms = fetched.at_ms.saturating_sub(self.last_fetch_ms);
+            self.round_trip_ms = Some(self.round_trip_ms.unwrap_or(elapsed_ms).min(elapsed_ms));
+        }
         self.progress = if is_advancing { Progress::Advancing } else { Progress::Stuck };
         if fetched.is_pacing && is_advancing {
             self.last_paced_ms = Some(fetched.at_ms);
@@ -100,7 +118,11 @@ impl RemoteReplica {
             None
         };
         self.last_caught_up_ms = self.last_caught_up_ms.max(caught_up_ms);
-        self.is_slow &= caught_up_ms.is_none();
+        let delay_ms_max = PROMPT_MS_MAX + self.round_trip_ms.unwrap_or(0);
+        let kept_up_ms =
+            caught_up_ms.filter(|then| fetched.at_ms.saturating_sub(*then) < delay_ms_max);
+        self.last_kept_up_ms = self.last_kept_up_ms.max(kept_up_ms);
+        self.is_slow &= kept_up_ms.is_none();
         self.leader_end_at_last_fetch = self.leader_end_at_last_fetch.max(Some(fetched.leader_end));
         self.last_fetch_ms = fetched.at_ms;
         self.log_start_offset = Some(fetched.log_start_offset);
@@ -118,6 +140,7 @@ impl RemoteReplica {
     pub(super) fn repeat_fetch(&mut self, at_ms: u64) {
         self.last_fetch_ms = self.last_fetch_ms.max(at_ms);
         self.last_caught_up_ms = self.last_caught_up_ms.max(Some(at_ms));
+        self.last_kept_up_ms = self.last_kept_up_ms.max(Some(at_ms));
     }
 
     /// Whether it still fetches, if only the beginning of what it lacks. One that has stopped may
@@ -137,10 +160,10 @@ impl RemoteReplica {
         self.last_caught_up_ms.max(self.last_paced_ms)
     }
 
-    /// Whether the follower has reached the leader's log end within the last `ms`. Setting the
-    /// producers' pace does not count.
+    /// Whether the follower has promptly reached the leader's log end within the last `ms`. Setting
+    /// the producers' pace does not count.
     pub(super) fn has_reached_end_within(&self, now_ms: u64, ms: u64) -> bool {
-        self.last_caught_up_ms.is_some_and(|then| now_ms.saturating_sub(then) <= ms)
+        self.last_kept_up_ms.is_some_and(|then| now_ms.saturating_sub(then) <= ms)
     }
 
     /// Whether the follower has set the producers' pace since it last reached the log end.
@@ -175,6 +198,25 @@ impl RemoteReplica {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_follower_whose_fetches_get_everything_keeps_up_unless_they_have_slowed_down() {
+        for (first_ms, keeps_up) in [(800, true), (10, false)] {
+            let (mut follower, mut at_ms) = (RemoteReplica::default(), 0);
+            for offset in 0..50 {
+                at_ms += if offset < 3 { first_ms } else { 800 };
+                follower.record(Fetched {
+                    at_ms,
+                    broker_epoch: BrokerEpoch::NONE,
+                    fetch_offset: Offset(offset),
+                    log_start_offset: Offset::ZERO,
+                    leader_end: Offset(offset + 1),
+                    is_pacing: true,
+                });
+            }
+            assert_eq!(follower.has_reached_end_within(at_ms, 30_000), keeps_up);
+        }
+    }
 
     #[test]
     fn a_skipped_fetch_counts_as_progress_unless_the_follower_is_stuck() {

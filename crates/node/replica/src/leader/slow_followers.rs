@@ -1,7 +1,7 @@
 //! Followers that hold producers back for long, as one with a degraded disk or link does.
 //!
 //! A follower stays in the ISR while it sets the pace of `acks=all` producers; see `pacing`. It is
-//! slow once it has done so for 30 s without reaching the log end.
+//! slow once it has done so for 30 s without reaching the log end promptly.
 //!
 //! Invariant: a slow follower leaves the ISR only if that helps and keeps a second copy. Another
 //! follower must keep up, and two replicas and `min.insync.replicas` must remain.

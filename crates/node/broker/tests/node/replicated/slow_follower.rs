@@ -50,6 +50,17 @@ async fn one_slow_follower_leaves_the_isr_after_thirty_seconds_and_is_reported()
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_distant_follower_whose_fetches_get_everything_stays_in_the_isr() {
+    let cluster = Cluster::start("").await.with_leader_1().await;
+    let leader = replica(&cluster.brokers[0]).unwrap();
+    append_to(&leader, &mut batch(b"the followers know their leader"), Acks::All).await.unwrap();
+    for _ in 0..40 {
+        overload(&cluster, &[3], 1).await;
+        assert_eq!((cluster.registered().1, findings(&cluster)), (vec![1, 2, 3], vec![]));
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn producers_wait_if_all_followers_are_slow_or_the_minimum_needs_them() {
     for (slow, min_insync_replicas) in [(&[2, 3][..], "1"), (&[3], "3")] {
         let cluster = start(min_insync_replicas).await;
