@@ -10,6 +10,7 @@ use connect_postgres::quote_literal;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+use super::known_columns::KnownColumns;
 use crate::config::{Settings, TableName};
 use crate::events::{ColumnDefinition, TableDefinition};
 use crate::types::SourceType;
@@ -148,6 +149,7 @@ pub(crate) async fn streamed(
     connection: &mut Connection,
     relation: &Relation,
     publication: &str,
+    known: &KnownColumns,
 ) -> DatabaseResult<TableDefinition> {
     let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
     let type_ids = format!("SELECT unnest('{{{}}}'::oid[])", ids.join(","));
@@ -179,6 +181,13 @@ pub(crate) async fn streamed(
         }
     }
     let mut definition = define(relation, &attributes, &types);
+    for column in &mut definition.columns {
+        if attributes.iter().all(|it| it.name != column.name)
+            && let Some((is_required, default)) = known.of_table(relation.id).remove(&column.name)
+        {
+            (column.is_required, column.default) = (column.is_required || is_required, default);
+        }
+    }
     if let Some(Attribute { name, .. }) = attributes.iter().find(|it| it.is_in_deferrable_key) {
         connect_api::drops::count("deferrable-key", 1);
         tracing::warn!(

@@ -22,6 +22,7 @@ use tracing::warn;
 use super::catalog::{self, ListedTable};
 use super::comparison::{self, Change, ColumnChange};
 use super::fingerprint::{self, Fingerprint};
+use super::known_columns::KnownColumns;
 use super::publication::{self, RowFilters};
 use crate::config::{MatchResult, Settings, TableName};
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
@@ -56,6 +57,7 @@ pub(crate) struct Drift {
     catalog_version: String,
     /// The tables whose existing rows the start has reported, until a check succeeds.
     added: Vec<TableName>,
+    pub(crate) known: KnownColumns,
 }
 
 #[derive(Deserialize)]
@@ -84,7 +86,9 @@ impl Drift {
     ) -> Self {
         let entry = position.get(OFFSET_ENTRY).or_else(|| own?.get(OFFSET_ENTRY));
         let fingerprint = entry.and_then(Value::as_str).and_then(Fingerprint::parse);
-        Self { fingerprint, added, ..Self::default() }
+        let known = KnownColumns::default();
+        fingerprint.iter().for_each(|it| known.learn(it));
+        Self { fingerprint, added, known, ..Self::default() }
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
@@ -165,7 +169,8 @@ impl Drift {
             report(connection, settings, former, &current, &self.added).await?;
             report_unpublished(settings, &captured, &published);
         }
-        *self = Self { fingerprint: Some(current), catalog_version: version, added: Vec::new() };
+        self.known.learn(&current);
+        (self.fingerprint, self.catalog_version, self.added) = (Some(current), version, Vec::new());
         Ok(())
     }
 }

@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 
 use crate::config::TableName;
 
-/// About 400 columns.
-const ENTRY_BYTES_MAX: usize = 16 << 10;
+/// About 3,000 columns.
+const ENTRY_BYTES_MAX: usize = 128 << 10;
 /// Each takes a lock.
 const READ_TABLES_MAX: usize = 200;
 
@@ -73,6 +73,8 @@ const COLUMNS: &str = "SELECT json_build_object(
             CASE WHEN atthasmissing THEN missing_version ELSE a.xmin::text::int8 END),
         'version_before_rewrite', CASE WHEN a.xmin = c.xmin
             AND a.cmin::text::int8 > c.cmin::text::int8 THEN missing_version END,
+        'is_required', attnotnull,
+        'default', CASE WHEN attgenerated = '' THEN pg_get_expr(adbin, 0) END,
         'is_filled', atthasmissing OR atthasdef AND c.relkind = 'p',
         'has_default', atthasdef OR attidentity <> '',
         'parts', CASE WHEN atttypid < 16384 THEN '{}' ELSE ARRAY(
@@ -162,6 +164,11 @@ pub(super) struct Column {
     pub(super) version: i64,
     /// The running sums of the digests of its type's enum labels and attributes, oldest first.
     pub(super) parts: Vec<i64>,
+    /// Kept for the changes that are streamed after the column was dropped or renamed.
+    #[serde(default)]
+    pub(super) is_required: bool,
+    #[serde(default)]
+    pub(super) default: Option<String>,
     /// The former version, if the last rewrite may have only cleared `atthasmissing`.
     #[serde(default)]
     pub(super) version_before_rewrite: Option<i64>,
@@ -254,7 +261,7 @@ impl Table {
         let member = |it: &Member| json!([it.id, it.link, it.file, it.toast, it.is_logged]);
         let column = |it: &Column| {
             let parts = Vec::from_iter(it.parts.last());
-            json!([it.name, it.type_id, it.modifier, it.version, parts])
+            json!([it.name, it.type_id, it.modifier, it.version, parts, it.is_required, it.default])
         };
         let members: Vec<_> = self.members.iter().map(member).collect();
         let columns: Vec<_> = self.columns.iter().map(column).collect();

@@ -5,6 +5,7 @@ mod comparison;
 pub(crate) mod drift;
 mod fingerprint;
 mod history;
+pub(crate) mod known_columns;
 pub(crate) mod publication;
 pub(crate) mod selection;
 pub(crate) mod slot;

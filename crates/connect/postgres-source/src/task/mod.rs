@@ -208,7 +208,10 @@ impl PostgresTask {
         let decoder = Decoder::new(Arc::clone(&self.envelopes), position, previous_commit);
         let (envelopes, signals) = (Arc::clone(&self.envelopes), self.snapshots.new_signals());
         let trail = self.trail.unwrap_or(Trail::starting_at(position.commit));
-        Ok(Phase::Streaming(Streaming::new(stream, envelopes, decoder, trail, signals).into()))
+        let mut streaming = Streaming::new(stream, envelopes, decoder, trail, signals);
+        streaming.known_columns =
+            self.monitor.as_ref().map(|it| it.known.clone()).unwrap_or_default();
+        Ok(Phase::Streaming(streaming.into()))
     }
 
     /// Adds the source partition, the identity of the WAL, the captured tables, and the

@@ -9,12 +9,14 @@ use tokio::task::JoinSet;
 
 use crate::config::Settings;
 use crate::server::drift::Drift;
+use crate::server::known_columns::KnownColumns;
 use crate::server::slot;
 use crate::wire::{self, DatabaseResult, Purpose};
 
 /// Dropping it ends the checks.
 pub(super) struct Monitor {
     offset: watch::Receiver<OffsetMap>,
+    pub(super) known: KnownColumns,
     _checks: JoinSet<()>,
 }
 
@@ -22,7 +24,7 @@ impl Monitor {
     pub(super) fn start(settings: Arc<Settings>, mut drift: Drift) -> Self {
         let (sender, mut offset) = watch::channel(drift.offset());
         offset.mark_changed();
-        let mut checks = JoinSet::new();
+        let (mut checks, known) = (JoinSet::new(), drift.known.clone());
         checks.spawn(async move {
             loop {
                 tokio::time::sleep(settings.replication.wal_check_interval).await;
@@ -35,7 +37,7 @@ impl Monitor {
                 }
             }
         });
-        Self { offset, _checks: checks }
+        Self { offset, known, _checks: checks }
     }
 
     /// The fingerprint of the tables, if it has changed since the last call.

@@ -15,6 +15,7 @@ use crate::config::Signal;
 use crate::events::{Decoder, Envelopes, TableDefinition};
 use crate::incremental::Snapshots;
 use crate::position::{Lsn, Position};
+use crate::server::known_columns::KnownColumns;
 use crate::server::trail::Trail;
 use crate::server::{catalog, failure};
 use crate::wire::pgoutput::{Change, Message, Relation};
@@ -25,6 +26,7 @@ pub(super) struct Streaming {
     envelopes: Arc<Envelopes>,
     decoder: Decoder,
     trail: Trail,
+    pub(super) known_columns: KnownColumns,
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
@@ -56,6 +58,7 @@ impl Streaming {
             envelopes,
             decoder,
             trail,
+            known_columns: KnownColumns::default(),
             received,
             queries: None,
             visible_xid: None,
@@ -240,16 +243,19 @@ impl Streaming {
             return Ok(None);
         }
         let publication = &settings.replication.publication;
-        let xid = self.decoder.xid();
+        let (xid, known) = (self.decoder.xid(), self.known_columns.clone());
         let awaited = (self.visible_xid.replace(xid) != Some(xid)).then_some(xid);
         // Checking the idle connection first would take another round trip.
         if let Some(connection) = &mut self.queries
-            && let Ok(found) = read_definition(connection, relation, publication, awaited).await
+            && let Ok(found) =
+                read_definition(connection, relation, publication, &known, awaited).await
         {
             return Ok(Some(found));
         }
         self.queries = None;
-        read_definition(self.queries().await?, relation, publication, awaited).await.map(Some)
+        read_definition(self.queries().await?, relation, publication, &known, awaited)
+            .await
+            .map(Some)
     }
 
     async fn add_heartbeat(&mut self, interval: Duration) {
@@ -278,12 +284,13 @@ async fn read_definition(
     connection: &mut Connection,
     relation: &Relation,
     publication: &str,
+    known: &KnownColumns,
     awaited_xid: Option<u32>,
 ) -> DatabaseResult<TableDefinition> {
     if let Some(xid) = awaited_xid {
         catalog::wait_until_visible(connection, xid).await?;
     }
-    catalog::streamed(connection, relation, publication).await
+    catalog::streamed(connection, relation, publication, known).await
 }
 
 /// PostgreSQL sends the old row of an update only if the replica identity changes.
