@@ -37,7 +37,7 @@ TABLES = """
 PAYLOADS = [
     {"text": 'ü"\n', "small": -1, "large": 1 << 40, "float": 0.1, "flag": True, "null": None, "empty": [], "object": {}},
     {"items": [{"id": 1, "tags": ["a", None]}, {"id": 2, "tags": ["b"]}], "grid": [[1], [2, 3]], "in": {"x": {"y": 1.5}}},
-    {"mixed": [1, 2.5]},
+    {"mixed": [1, "a"]},
     "text",
     None,
 ]

@@ -1,8 +1,8 @@
 //! The parsers, comparisons and decoders of Avro, Protobuf and JSON Schema.
 //!
 //! The input is a byte that selects the format, a schema, another schema and a payload, with 0xff
-//! between the last three. After the three formats, the byte selects binary Protobuf descriptors. No
-//! input panics, and a canonical text parses to itself.
+//! between the last three. After the three formats, the byte selects binary Protobuf descriptors.
+//! No input panics, and a canonical text parses to itself.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use schema_formats::avro::Branches;

@@ -104,7 +104,11 @@ impl<'a> Batch<'a> {
     }
 
     pub(crate) fn layout_for(&self, record: &Record) -> Option<usize> {
-        self.layouts.iter().rposition(|layout| layout.is_for(record))
+        let index = self.layouts.iter().rposition(|layout| layout.is_for(record))?;
+        let (found, later) = self.layouts[index..].split_first()?;
+        // A layout from before the table had that column would not clear it.
+        let is_outdated = later.iter().any(|it| it.has_extra_column() && it.table == found.table);
+        (found.has_extra_column() || found.is_delete() || !is_outdated).then_some(index)
     }
 
     /// The tables of all records, also of those without a row.

@@ -96,6 +96,10 @@ impl<'a> Layout<'a> {
         }
     }
 
+    pub(super) fn has_extra_column(&self) -> bool {
+        self.values.last().is_some_and(|it| it.name == EXTRA_COLUMN)
+    }
+
     pub(super) fn is_for(&self, record: &Record) -> bool {
         let is_alike =
             |one: &SchemaAndValue, other: &SchemaAndValue| match (&one.value, &other.value) {

@@ -127,7 +127,9 @@ impl Writer {
     }
 
     fn fields(self, schema: Option<&Schema>, fields: &Struct, out: &mut Vec<u8>) -> Result<()> {
-        if schema != Some(fields.schema()) {
+        // The schema of a default cannot contain that default.
+        let is_default = |it: &Schema| it.default.as_struct() == Some(fields);
+        if schema != Some(fields.schema()) && !schema.is_some_and(is_default) {
             return Err(Error::data("Mismatching schema."));
         }
         join(*b"{}", fields.iter(), out, |(field, value), out| {
