@@ -54,7 +54,8 @@ class Capture(Reader):
 
     def offset(self) -> dict[str, Any]:
         for entry in self.worker.offsets(self.name):
-            return entry["offset"]
+            if "server" in entry["partition"]:
+                return entry["offset"]
         raise NotYet(self.worker.status(self.name))
 
     def records(self, count: int, topic: str = "public.t") -> list[dict[str, Any]]:

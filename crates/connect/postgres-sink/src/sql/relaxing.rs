@@ -18,7 +18,7 @@ const NO_MATCHING_CONSTRAINT: &str = "42P10";
 /// The length header that the modifier of a `numeric` includes.
 const MODIFIER_OFFSET: i32 = 4;
 
-/// What `ALTER TABLE` can change about a column. A view's columns have the default value.
+/// The parts of a column that `ALTER TABLE` can change. A view's columns have the default value.
 #[derive(Default)]
 pub(crate) struct Declaration {
     /// The name in `pg_type` without the underscore of an array; empty for a domain.

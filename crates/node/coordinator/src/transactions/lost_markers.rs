@@ -63,7 +63,7 @@ impl LastDecisions {
         }
     }
 
-    /// The completed transactions whose producers have begun another one, each in its Prepare
+    /// The completed transactions whose producers have begun the next, each in its Prepare
     /// state. Only a partition's log tells whether such a transaction has its marker.
     pub fn succeeded(&self) -> impl Iterator<Item = (&TransactionalId, &Transaction)> {
         let all = self.decisions.iter();
