@@ -11,6 +11,7 @@ use coordination::coordinators::groups::Groups;
 use coordination::coordinators::transactions::Transactions;
 use coordination::producers::first_batches::RefusedFirstBatches;
 use coordination::producers::producer_ids::ProducerIds;
+use coordination::producers::recent_refusals::RecentRefusals;
 use coordination::producers::transaction_markers::MarkerWrites;
 use coordination::producers::verification::TransactionMembership;
 use coordination::shares::Shares;
@@ -33,6 +34,7 @@ pub struct Broker {
     pub producer_ids: ProducerIds,
     pub partitions: Arc<Partitions>,
     pub refused_first_batches: RefusedFirstBatches,
+    pub recent_refusals: RecentRefusals,
     pub fetch_sessions: FetchSessions,
     pub replication_quotas: Arc<ReplicationQuotas>,
     pub codecs: CodecPool,

@@ -29,6 +29,7 @@ use coordination::coordinators::groups::Groups;
 use coordination::coordinators::transactions::Transactions;
 use coordination::producers::first_batches::RefusedFirstBatches;
 use coordination::producers::producer_ids::ProducerIds;
+use coordination::producers::recent_refusals::RecentRefusals;
 use coordination::producers::transaction_markers::MarkerWrites;
 use coordination::producers::verification::TransactionMembership;
 use coordination::shares::Shares;
@@ -297,6 +298,7 @@ impl Starting {
             marker_writes: MarkerWrites::default(),
             successors: self.peers("outcomes"),
             refused_first_batches: RefusedFirstBatches::default(),
+            recent_refusals: RecentRefusals::default(),
             fetch_sessions: FetchSessions::new(
                 network.fetch_sessions_max as usize,
                 self.environment.random.clone(),

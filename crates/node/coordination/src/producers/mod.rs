@@ -6,5 +6,6 @@
 
 pub mod first_batches;
 pub mod producer_ids;
+pub mod recent_refusals;
 pub mod transaction_markers;
 pub mod verification;

@@ -30,6 +30,11 @@ impl BatchPosition {
         broker.refused_first_batches.precedes(&self.series, self.sequence, now_ms(broker))
     }
 
+    /// The error to respond with; see [`coordination::producers::recent_refusals`].
+    pub(super) fn explain(&self, broker: &Broker, error_code: ErrorCode) -> ErrorCode {
+        broker.recent_refusals.explain(&self.series, self.sequence, error_code, now_ms(broker))
+    }
+
     /// Takes account of what the batch is answered with.
     pub(super) fn note(self, broker: &Broker, error_code: ErrorCode) {
         let may_be_first =

@@ -443,10 +443,11 @@ async fn no_batch_overtakes_a_first_one_that_came_before_its_topic() {
         let send = async |sequence| {
             error_of(&node, version, to("u", id, vec![partition(0, &numbered(sequence))])).await
         };
-        assert!(send(0).await.is_retriable());
+        let refusal = send(0).await;
+        assert!(refusal.is_retriable());
         let created = crate::testing::node::partition(id, 0, &[NODE]);
         node.apply(&[records::topic("u", id), created]).await;
-        assert_eq!(send(1).await, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER, "version {version}");
+        assert_eq!(send(1).await, refusal, "version {version}");
         assert_eq!([send(0).await, send(1).await], [ErrorCode::NONE; 2]);
     }
 }
@@ -464,8 +465,13 @@ async fn no_batch_of_a_forgotten_producer_overtakes_one_that_found_no_room() {
     let window = replicated.produce_window(replica::Acks::All).unwrap();
     let _full: Vec<_> = std::iter::from_fn(|| window.try_reserve(usize::MAX)).collect();
     assert_eq!(send(ALL, 5).await, ErrorCode::NOT_ENOUGH_REPLICAS);
-    assert_eq!(send(1, 6).await, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
+    assert_eq!(send(1, 6).await, ErrorCode::NOT_ENOUGH_REPLICAS);
     assert_eq!([send(1, 5).await, send(1, 6).await], [ErrorCode::NONE; 2]);
+
+    // Once the log knows the producer, the gap after a refused batch is no reason for a new epoch.
+    assert_eq!([send(ALL, 7).await, send(1, 8).await], [ErrorCode::NOT_ENOUGH_REPLICAS; 2]);
+    tokio::time::advance(std::time::Duration::from_secs(6)).await;
+    assert_eq!(send(1, 8).await, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 
 /// librdkafka does so, and ends if it is refused.
