@@ -11,6 +11,8 @@ use super::Figures;
 const HEADER: &str = "\
 # The cost of the build, written by `cargo xtask build-cost --record`. README.md explains the names.
 # The counts hold on every machine. The code sizes, in bytes, hold only for the `build` below.
+# Release builds unwind, so that a parser's panic fails only its request. This adds about 13 MB
+# to the installed binary, which had 59.9 MB.
 ";
 
 #[derive(Default, PartialEq, Eq, Debug)]
