@@ -28,6 +28,7 @@ use crate::config::{MatchResult, Settings, TableName};
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 
 const OFFSET_ENTRY: &str = "klamm_types";
+const FORMER_ENTRY: &str = "former_columns";
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = 100;
@@ -88,12 +89,18 @@ impl Drift {
         let fingerprint = entry.and_then(Value::as_str).and_then(Fingerprint::parse);
         let known = KnownColumns::default();
         fingerprint.iter().for_each(|it| known.learn(it));
+        known.restore(own.and_then(|own| own.get(FORMER_ENTRY)?.as_str()).unwrap_or_default());
         Self { fingerprint, added, known, ..Self::default() }
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
         let entry = self.fingerprint.as_ref().map(Fingerprint::entry).unwrap_or_default();
-        OffsetMap::new([("version", 1_i64.into()), (OFFSET_ENTRY, entry.into())])
+        let former = self.fingerprint.as_ref().map(|it| self.known.former(it)).unwrap_or_default();
+        OffsetMap::new([
+            ("version", 1_i64.into()),
+            (OFFSET_ENTRY, entry.into()),
+            (FORMER_ENTRY, former.into()),
+        ])
     }
 
     /// Has its own connection, which a failure or a timeout leaves unusable.
@@ -330,5 +337,23 @@ mod tests {
     fn a_failed_check_without_a_fingerprint_is_counted() {
         Drift::default().report_failure("timed out");
         assert_eq!(drops::count("unchecked-ddl", 0), 1);
+    }
+
+    fn with_column(name: &str) -> Fingerprint {
+        let column = serde_json::json!([name, 25, -1, 7, [], true, "'a'::text"]);
+        let table = serde_json::json!([["public", "t"], 16_400, 10, 0, [], [], [column]]);
+        Fingerprint::parse(&serde_json::json!([1, 1, [table]]).to_string()).unwrap()
+    }
+
+    #[test]
+    fn a_restarted_task_knows_the_constraints_of_a_renamed_column() {
+        let drift = Drift { fingerprint: Some(with_column("heading")), ..Drift::default() };
+        drift.known.learn(&with_column("title"));
+        drift.known.learn(&with_column("heading"));
+        let position = OffsetMap::new([("lsn", 1_i64.into())]);
+        let restarted = Drift::from_offsets(&position, Some(&drift.offset()), Vec::new());
+        let expected = (true, Some("'a'::text".to_owned()));
+        assert_eq!(restarted.known.of_table(16_400)["title"], expected);
+        assert_eq!(restarted.offset(), drift.offset());
     }
 }

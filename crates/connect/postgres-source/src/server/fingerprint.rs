@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 
 use crate::config::TableName;
 
-/// About 3,000 columns.
+/// About 2,000 columns.
 const ENTRY_BYTES_MAX: usize = 128 << 10;
 /// Each takes a lock.
 const READ_TABLES_MAX: usize = 200;
