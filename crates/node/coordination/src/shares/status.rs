@@ -61,10 +61,15 @@ impl LedShare {
             check: DEAD_LETTERS_DROPPED,
             is_critical: false,
             message: format!(
-                "Share group {:?} has archived records without dead letters: {reason}.",
-                group.as_str()
+                "In the last ten minutes, share group {:?} has archived records of {} without dead \
+                 letters. The first cause was: {reason}.",
+                group.as_str(),
+                self.name
             ),
-            next_step: "Correct the dead-letter topic. The leader's log has the offsets.".into(),
+            next_step:
+                "Correct the dead-letter topic, unless that is done. The log of the partition's \
+                        leader has the offsets."
+                    .into(),
             partitions: vec![(self.name.topic.to_string(), self.key.partition)],
         });
         let (timers, owner) = (owner.environment.timers.clone(), Arc::downgrade(owner));

@@ -470,7 +470,7 @@ async fn no_batch_of_a_forgotten_producer_overtakes_one_that_found_no_room() {
 
     // Once the log knows the producer, the gap after a refused batch is no reason for a new epoch.
     assert_eq!([send(ALL, 7).await, send(1, 8).await], [ErrorCode::NOT_ENOUGH_REPLICAS; 2]);
-    tokio::time::advance(std::time::Duration::from_secs(6)).await;
+    tokio::time::advance(Duration::from_secs(6)).await;
     assert_eq!(send(1, 8).await, ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER);
 }
 

@@ -14,8 +14,9 @@ use protocol::ids::BrokerId;
 const FIRST_WITH_DEAD_LETTERS: i16 = 2;
 const UPGRADE: &str = "Once no node runs Apache Kafka 4.3 or earlier, run `klamm features \
                        --bootstrap-server HOST:PORT upgrade --feature share.version=2`.";
-const CORRECT: &str = "Create or correct that topic, or name another topic in the group's \
-                       errors.deadletterqueue.topic.name.";
+const CORRECT: &str = "Provide that topic with errors.deadletterqueue.group.enable=true and no \
+                       compaction, or change or delete the group's \
+                       errors.deadletterqueue.topic.name with `klamm configs`.";
 
 /// The groups whose dead-letter topics are not used.
 pub(crate) struct UnusedTopics {
