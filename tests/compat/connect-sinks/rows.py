@@ -156,6 +156,15 @@ def extra_values_need_no_column(stage: Stage) -> None:
     stage.expect_rows("TABLE extra ORDER BY 1", '1|4|\n2|3|{"/b": 1}')
     stage.expect_rows("TABLE fixed ORDER BY 1", "1|4\n2|3")
     stage.expect_log('table "fixed" lacks the jsonb column')
+    # A view can get no column, and keeps its table's columns from being widened.
+    stage.db.sql("CREATE TABLE viewed (id int PRIMARY KEY, a int); CREATE VIEW in_view AS TABLE viewed")
+    extra["_klamm_extra"] = (extra["_klamm_extra"][0], r'{"/b": "\u0000"}')
+    stage.produce("extra", [keyed(3, a=5, **extra)])
+    stage.expect_rows("SELECT _klamm_extra ->> '/b' FROM extra WHERE id = 3", r"\u0000")
+    for name, keys in (("in_view", {"auto.evolve": True}), ("viewed", {"klamm.auto.relax": True})):
+        stage.db.sql("TRUNCATE viewed")
+        stage.jdbc_sink("extra", UPSERT | keys | {"table.name.format": name}, name=name)
+        stage.expect_rows("TABLE viewed ORDER BY 1", "1|4\n2|3\n3|5")
 
 
 def lost_commit_responses(stage: Stage) -> None:

@@ -6,7 +6,7 @@ use std::collections::{HashMap, HashSet};
 
 use connect_api::drops;
 use connect_api::{Error, Result};
-use connect_postgres::{DatabaseError, quote_identifier, quote_literal};
+use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
 
 use super::session::{Session, cell};
 use crate::sql::{ColumnType, Declaration, Layout, Mapping, Table, TableColumn};
@@ -18,6 +18,8 @@ const TABLES_MAX: usize = 10_000;
 pub(super) struct Catalog {
     tables: HashMap<String, Table>,
     warnings: HashSet<String>,
+    /// The statements that the server has refused, and without which rows may still fit.
+    refused: HashSet<String>,
 }
 
 impl Catalog {
@@ -29,12 +31,9 @@ impl Catalog {
         mapping: &Mapping,
         layout: &mut Layout<'_>,
     ) -> Result<bool> {
-        let relaxation = |table: &Table, layout: &Layout<'_>| {
-            mapping.relaxes_columns.then(|| table.relax_statement(layout, mapping))?
-        };
         if let Some(table) = self.tables.get(&layout.table)
             && table.bind(layout, mapping)
-            && relaxation(table, layout).is_none()
+            && self.relaxation(table, layout, mapping).is_none()
         {
             let hazards = table.hazards(layout, mapping);
             self.report_hazards(hazards);
@@ -44,23 +43,43 @@ impl Catalog {
             *self = Self::default();
         }
         // Another task may create the table first, with fewer columns: create, add, relax, read.
-        for _ in 0..4 {
-            let statement = match describe(session, &layout.table).await? {
-                Some(table) if table.bind(layout, mapping) => match relaxation(&table, layout) {
-                    Some(statement) => statement,
-                    None => {
+        for _ in 0..5 {
+            let (statement, is_optional) = match describe(session, &layout.table).await? {
+                Some(table) if table.bind(layout, mapping) => {
+                    let Some(statement) = self.relaxation(&table, layout, mapping) else {
                         self.report_hazards(table.hazards(layout, mapping));
                         self.tables.insert(layout.table.clone(), table);
                         return Ok(true);
+                    };
+                    (statement, true)
+                }
+                Some(table) if table.lacks_only_extra_column(layout) => {
+                    let statement = Table::extra_column_statement(layout);
+                    if self.refused.contains(&statement) {
+                        layout.omit_extra_values();
+                        continue;
                     }
-                },
-                Some(table) => table.alter_statement(layout, mapping)?,
+                    (statement, true)
+                }
+                Some(table) => (table.alter_statement(layout, mapping)?, false),
                 None if layout.is_delete() && mapping.creates_tables => return Ok(false),
-                None => Table::create_statement(layout, mapping)?,
+                None => (Table::create_statement(layout, mapping)?, false),
             };
-            session.define(&layout.table, &statement).await?;
+            match session.define(&layout.table, &statement).await {
+                Err(error) if is_optional && error.cause != Cause::Unavailable => {
+                    session.run("ROLLBACK").await?;
+                    tracing::warn!("continuing without `{statement}`: {error}");
+                    self.refused.insert(statement);
+                }
+                outcome => outcome?,
+            }
         }
         Err(Error::retriable(format!("table {} is being altered concurrently", layout.table)))
+    }
+
+    fn relaxation(&self, table: &Table, layout: &Layout<'_>, mapping: &Mapping) -> Option<String> {
+        let statement = mapping.relaxes_columns.then(|| table.relax_statement(layout, mapping))?;
+        statement.filter(|it| !self.refused.contains(it))
     }
 
     /// The error for a row of a bound layout that the server has rejected.
@@ -112,10 +131,11 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
            WHERE conrelid = attrelid AND contype = 'f' AND attnum = ANY (conkey))::text, \
          EXISTS (SELECT FROM pg_index WHERE indrelid = attrelid AND indisunique \
            AND NOT indisprimary AND attnum = ANY (indkey))::text, \
-         CASE WHEN own_type = atttypid THEN ltrim(typname, '_') ELSE '' END, \
+         ltrim(typname, '_'), \
          rtrim(format_type(atttypid, NULL), '[]'), (own_not_null IS TRUE AND NOT EXISTS ( \
            SELECT FROM pg_index WHERE indrelid = attrelid AND (indisprimary OR indisreplident) \
-           AND attnum = ANY (indkey)))::text, (own_default IS TRUE)::text \
+           AND attnum = ANY (indkey)))::text, (own_default IS TRUE)::text, \
+         ((own_type = atttypid) IS TRUE)::text \
          FROM resolved JOIN pg_type ON oid = atttypid AND typtype <> 'd' \
          LEFT JOIN LATERAL (SELECT a.atttypid, a.attnotnull, a.atthasdef \
            FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid AND relkind IN ('r', 'p') \
@@ -143,6 +163,7 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
                 modifier: cell(row, 3)?,
                 rejects_null: cell(row, 10)?,
                 has_default: cell(row, 11)?,
+                is_plain: cell(row, 12)?,
             },
         };
         columns.insert(quote_identifier(&cell::<String>(row, 0)?), column);

@@ -96,6 +96,11 @@ impl<'a> Layout<'a> {
         }
     }
 
+    pub(crate) fn omit_extra_values(&mut self) {
+        self.values.retain(|it| it.name != EXTRA_COLUMN);
+        self.omits_extra_values = true;
+    }
+
     pub(super) fn has_extra_column(&self) -> bool {
         self.values.last().is_some_and(|it| it.name == EXTRA_COLUMN)
     }
@@ -152,6 +157,13 @@ impl Column {
             Source::KeyField(index) => field(&record.key, index),
             Source::ValueField(index) => field(&record.value, index),
         };
+        // `jsonb` refuses the character NUL, so an extra value shows its escape sequence as text.
+        if let Value::String(json) = value
+            && self.name == EXTRA_COLUMN
+        {
+            let parts = json.split(r"\\").map(|part| part.replace(r"\u0000", r"\\u0000"));
+            return Cow::Owned(Vec::from_iter(parts).join(r"\\").into());
+        }
         Cow::Borrowed(if mapping.literals.replaces_null {
             value.or_default(&self.schema)
         } else {
@@ -202,6 +214,11 @@ fn key_fields(
     let column = |at: usize| Column::new(mapping, &fields[at].name, &fields[at].schema, source(at));
     if fields.is_empty() {
         return Err(Error::data(format!("the {part} has no field for the primary key")));
+    }
+    if part == "key" && schema.field(EXTRA_FIELD).is_some() {
+        connect_api::drops::report("differing-column", || {
+            "a key has values that its schema lacks, and which no column gets".to_owned()
+        });
     }
     if mapping.key_fields.is_empty() {
         return (0..fields.len())

@@ -18,10 +18,10 @@ const NO_MATCHING_CONSTRAINT: &str = "42P10";
 /// The length header that the modifier of a `numeric` includes.
 const MODIFIER_OFFSET: i32 = 4;
 
-/// The parts of a column that `ALTER TABLE` can change. A view's columns have the default value.
+/// The parts of a column that `ALTER TABLE` can change.
 #[derive(Default)]
 pub(crate) struct Declaration {
-    /// The name in `pg_type` without the underscore of an array; empty for a domain.
+    /// The name in `pg_type` without the underscore of an array. A domain has its base type's.
     pub(crate) type_name: String,
     /// The name in the server's messages.
     pub(crate) type_label: String,
@@ -29,14 +29,16 @@ pub(crate) struct Declaration {
     /// Whether it is `NOT NULL` and outside the primary key.
     pub(crate) rejects_null: bool,
     pub(crate) has_default: bool,
+    /// False for a domain, a view's column, and a generated column. The sink retypes none of them.
+    pub(crate) is_plain: bool,
 }
 
 impl Table {
     /// The statement after which the table holds every record of `layout`, if it needs one.
     pub(crate) fn relax_statement(&self, layout: &Layout<'_>, mapping: &Mapping) -> Option<String> {
         let widenings = layout.columns().filter_map(|column| {
-            let wider = wider_type(&self.0.get(&column.name)?.declaration, column)?;
-            Some(retype(column, wider))
+            let declared = Some(&self.0.get(&column.name)?.declaration).filter(|it| it.is_plain)?;
+            Some(retype(column, wider_type(declared, column)?))
         });
         alter(layout, self.null_relaxations(layout, mapping, "").chain(widenings))
     }
@@ -85,13 +87,12 @@ impl Table {
                 let retypings = layout.columns().filter_map(|column| {
                     let declared = &self.0.get(&column.name)?.declaration;
                     let wanted = sql_type(&column.schema);
-                    let is_meant =
-                        !declared.type_name.is_empty() && message.contains(&declared.type_label);
+                    let is_meant = message.contains(&declared.type_label);
                     let wider = wider_type(declared, column);
                     let new = wider
                         .or((declared.type_name != wanted).then_some(wanted))
                         .filter(|_| is_meant)?;
-                    is_widening &= wider.is_some();
+                    is_widening &= wider.is_some() && declared.is_plain;
                     Some(retype(column, new))
                 });
                 Error::data(match alter(layout, retypings) {

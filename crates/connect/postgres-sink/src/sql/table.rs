@@ -75,6 +75,14 @@ impl Table {
         Ok(format!("ALTER TABLE {table} {}", actions.join(", ")))
     }
 
+    pub(crate) fn lacks_only_extra_column(&self, layout: &Layout<'_>) -> bool {
+        layout.columns().all(|it| it.name == EXTRA_COLUMN || self.0.contains_key(&it.name))
+    }
+
+    pub(crate) fn extra_column_statement(layout: &Layout<'_>) -> String {
+        format!("ALTER TABLE {} ADD IF NOT EXISTS {EXTRA_COLUMN} jsonb", layout.table)
+    }
+
     /// Gives `layout` the types of the columns, and removes those that the server computes. Returns
     /// false if a column is missing.
     pub(crate) fn bind(&self, layout: &mut Layout<'_>, mapping: &Mapping) -> bool {
@@ -97,7 +105,7 @@ impl Table {
         if layout.omits_extra_values {
             hazards.push(format!(
                 "table {table} lacks the jsonb column {EXTRA_COLUMN}, so it loses the values that \
-                 the records' schema cannot hold; add it, or set auto.evolve=true"
+                 the records' schema cannot hold; add that column"
             ));
         }
         let written: HashSet<_> = layout.columns().map(|column| &column.name).collect();
