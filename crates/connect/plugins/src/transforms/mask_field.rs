@@ -6,6 +6,7 @@ use connect_api::config::{ConfigDef, Importance, ParsedConfig};
 use connect_api::data::{BigDecimal, SchemaAndValue, Text, Type, Value};
 use connect_api::{Error, Result};
 
+use super::extra;
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
@@ -59,6 +60,7 @@ impl PartTransform for MaskField {
             return Ok(map.finish());
         }
         let source = structs::require(data.value, PURPOSE)?;
+        let source = extra::without(source, self.fields.iter().map(|name| &**name));
         let schema = source.schema().clone();
         let values = structs::convert(source, &schema, self.nulls, |field, value| {
             if self.fields.contains(&field.name) { self.mask(&value) } else { Ok(value) }

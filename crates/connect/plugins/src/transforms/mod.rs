@@ -4,6 +4,7 @@
 //! a schema optional, and how they order the entries of a map. Those details are kept.
 
 mod cast;
+mod extra;
 mod extract_field;
 mod flatten;
 mod headers;

@@ -7,6 +7,7 @@ use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text, Value};
 use connect_api::{Error, Result};
 use protocol::Collect;
 
+use super::extra;
 use super::keys::{self, Configurable};
 use super::maps;
 use super::part::{PartTransform, Rest};
@@ -65,6 +66,7 @@ impl PartTransform for ReplaceField {
         }
         if data.schema.is_some() {
             let source = structs::require(data.value, PURPOSE)?;
+            let source = extra::without(source, self.rules.excluded.iter().map(String::as_str));
             let derive = || self.rules.project(source.schema());
             return self
                 .projections
