@@ -173,7 +173,7 @@ impl<M: Mapping> Converter for SchemaConverter<M> {
         let schema = match self.read.get(&definition) {
             Some(schema) => schema.clone(),
             None => {
-                let schema = contained(|| M::connect_schema(options, &definition));
+                let schema = DataError::contain(|| M::connect_schema(options, &definition));
                 let schema = schema.map_err(|it| self.note(unconvertible(it)))?;
                 if self.read.len() >= READ_SCHEMA_COUNT_MAX {
                     self.read.clear();
@@ -182,7 +182,8 @@ impl<M: Mapping> Converter for SchemaConverter<M> {
             }
         };
         let mut extra = Extra::default();
-        let data = contained(|| M::read(options, schema, &opened, &mut extra)).map_err(invalid)?;
+        let data = DataError::contain(|| M::read(options, schema, &opened, &mut extra))
+            .map_err(invalid)?;
         self.extended.attach(data, extra)
     }
 
@@ -223,8 +224,4 @@ fn invalid(error: DataError) -> Error {
 
 pub(crate) fn mismatch() -> DataError {
     DataError::new("the value does not have the type of its schema")
-}
-
-fn contained<T>(read: impl FnOnce() -> Converted<T>) -> Converted<T> {
-    protocol::panics::contain(read)?
 }

@@ -9,7 +9,7 @@ use connect_api::data::{
 use connect_api::{Result, drops};
 use schema::formats::Json;
 
-use crate::json::free_form;
+use crate::json_text::free_form;
 
 #[derive(Default)]
 pub(crate) struct Extra {

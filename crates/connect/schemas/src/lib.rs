@@ -12,6 +12,7 @@ mod avro;
 mod converter;
 mod extra;
 mod json;
+mod json_text;
 mod logical;
 mod nesting;
 mod options;

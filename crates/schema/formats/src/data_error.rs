@@ -26,6 +26,14 @@ impl DataError {
         Self(Box::new(Details { path: String::new(), message: message.to_string() }))
     }
 
+    /// Runs a decoder of foreign data, and turns its panic into an error.
+    ///
+    /// # Errors
+    /// When the decoder fails or panics.
+    pub fn contain<T>(decode: impl FnOnce() -> Result<T, Self>) -> Result<T, Self> {
+        protocol::panics::contain(decode)?
+    }
+
     /// Adds an enclosing field.
     #[must_use]
     pub fn in_field(mut self, name: &str) -> Self {

@@ -188,9 +188,13 @@ impl Schema {
         dependencies: &[Dependency<'_>],
         validation: Validation,
     ) -> Result<Self> {
-        if text.starts_with('\u{feff}') {
-            return Err(SchemaError::new("the text starts with a byte-order mark; remove it"));
-        }
+        let text = match text.strip_prefix('\u{feff}') {
+            Some(rest) if format == Format::Protobuf => rest,
+            Some(_) => {
+                return Err(SchemaError::new("the text starts with a byte-order mark; remove it"));
+            }
+            None => text,
+        };
         contain(|| {
             let model = match format {
                 Format::Avro => Model::Avro(avro::parse(text, dependencies, validation)?),

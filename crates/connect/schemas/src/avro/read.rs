@@ -11,7 +11,8 @@ use super::{
 };
 use super::{UNION, UNNAMED, parameter_of};
 use crate::converter::{Converted, mismatch};
-use crate::json::{free_form, is_free_form, with_parameters};
+use crate::json::with_parameters;
+use crate::json_text::{free_form, is_free_form};
 use crate::logical::{binary, integer, integer_type, parts};
 use crate::nesting::Nesting;
 use crate::options::Options;

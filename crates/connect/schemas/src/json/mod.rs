@@ -8,18 +8,17 @@ mod write;
 
 use std::fmt::Display;
 
-use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type};
+use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text};
 use schema::formats::{DataError, Json};
 use schema::{Definition, Format, Opened};
 
 use crate::converter::{Converted, Mapping, mismatch};
 use crate::extra::Extra;
+use crate::json_text::{FREE_FORM, free_form};
 use crate::options::Options;
 
 /// The struct with an optional field for each alternative.
 const ONE_OF: &str = "io.confluent.connect.json.OneOf";
-/// The parameter of a string that holds JSON of any shape: `object`, `array` or `any`.
-const FREE_FORM: &str = "klamm.json.text";
 /// The parameter with the only value of a schema, as JSON. It tells alternatives apart.
 const CONSTANT: &str = "klamm.json.const";
 
@@ -85,16 +84,6 @@ impl Mapping for JsonMapping {
             }
         })
     }
-}
-
-/// The schema of JSON text whose shape is `object`, `array` or `any`. Sinks know its name.
-pub(crate) fn free_form(shape: &str) -> SchemaBuilder {
-    Schema::builder(Type::String).name("io.debezium.data.Json").parameter(FREE_FORM, shape)
-}
-
-/// Whether the schema is for JSON text. Only valid where the data is not a string.
-pub(crate) fn is_free_form(schema: &Schema) -> bool {
-    matches!(schema.kind, Type::String)
 }
 
 impl Object {

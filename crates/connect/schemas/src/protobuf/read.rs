@@ -10,7 +10,7 @@ use schema::prost_reflect::{
 
 use super::{DATE, DECIMAL, TAG, TIME, TIMESTAMP};
 use crate::converter::Converted;
-use crate::json::free_form;
+use crate::json_text::free_form;
 use crate::logical::integer_type;
 use crate::nesting::Nesting;
 

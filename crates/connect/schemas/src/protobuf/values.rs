@@ -15,7 +15,7 @@ use schema::prost_reflect::{DynamicMessage, Kind, ReflectMessage, Value as Proto
 use super::{DATE, DECIMAL, NANOSECONDS_PER_MS, TIME, TIMESTAMP};
 use crate::converter::{Converted, mismatch};
 use crate::extra::Extra;
-use crate::json::is_free_form;
+use crate::json_text::is_free_form;
 use crate::logical::{integer, parts};
 
 /// The key of the fields that the schema lacks, which are kept in Protobuf's encoding and Base64.

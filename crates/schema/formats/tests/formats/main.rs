@@ -10,6 +10,7 @@ mod json_soundness;
 mod mutations;
 mod protobuf;
 mod protobuf_soundness;
+mod widening;
 
 use schema_formats::{Format, Schema};
 
@@ -57,6 +58,10 @@ fn deep_nesting_and_a_byte_order_mark_are_refused() {
     ] {
         let message = error(format, &text);
         assert!(message.contains("nesting") || message.contains("recursion"), "{message}");
+    }
+    for format in [Format::Avro, Format::Json] {
         assert!(error(format, "\u{feff}{}").contains("byte-order mark"));
     }
+    // `protoc` skips it.
+    parse(Format::Protobuf, "\u{feff}message A {}");
 }
