@@ -17,6 +17,7 @@ from confluent_kafka import Consumer, Producer
 
 from certificates import CA, pem
 from cluster import free_ports
+from karapace import export_everything
 from link import Link
 from registry import Node, Registry
 from waiting import SECONDS_MAX, expect, until
@@ -257,6 +258,7 @@ def check(klamm, scratch, count):
     with Node(klamm, scratch, ["klamm"]) as node:
         forward_securely(node)
         limit_and_audit_users(node)
+        export_everything(node)
         take_over(node)
         resume_a_former_writer(node)
         survive_faults(node, int(count))
