@@ -1,4 +1,4 @@
-//! Contains the panics of parsers, so that one request or record cannot end a server.
+//! Catches the panics of parsers, so that one request or record cannot end a server.
 //!
 //! Any other panic ends the process, because a server must not continue without one of its tasks.
 //! The program's panic hook tells the two apart with [`is_contained`].

@@ -15,7 +15,7 @@ use tracing::info;
 use crate::api::error::{ApiError, ApiResult, OPERATION_DENIED};
 use crate::store::{Change, Entry, Key, Subject};
 
-/// The changes that one line lists.
+/// The maximum number of changes in a log line.
 const LISTED_COUNT_MAX: usize = 20;
 
 /// The sender of a request. Dropping it logs the change that the request has asked for.
