@@ -10,7 +10,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use protocol::health_checks;
+use protocol::health_checks::{self, Severity};
 use protocol::sync::lock;
 use serde_json::json;
 
@@ -95,13 +95,10 @@ impl Findings {
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count
     /// omits informational notes, and findings about blocked share groups and dropped dead letters.
     pub fn count(&self) -> usize {
-        let others = [
-            health_checks::QUEUE_BLOCKED,
-            health_checks::DEAD_LETTERS_DROPPED,
-            health_checks::SAVED_RECORDS,
-            health_checks::REMOTE_STORAGE_NOTE,
-        ];
-        let is_own = |it: &&Finding| !others.contains(&it.check);
+        let of_queues = [health_checks::QUEUE_BLOCKED, health_checks::DEAD_LETTERS_DROPPED];
+        let is_own = |finding: &&Finding| {
+            !of_queues.contains(&finding.check) && Severity::of(finding.check) != Severity::Info
+        };
         lock(&self.raised).values().filter(is_own).count()
     }
 
@@ -129,12 +126,10 @@ impl Finding {
     fn to_json(&self) -> String {
         let bounded = |text: &str| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned();
         let partitions: Vec<_> = self.partitions.iter().take(PARTITION_COUNT_MAX).collect();
-        let is_info = [health_checks::SAVED_RECORDS, health_checks::REMOTE_STORAGE_NOTE]
-            .contains(&self.check);
         let object = json!({
             "check": self.check,
             "isCritical": self.is_critical,
-            "isInfo": is_info,
+            "isInfo": Severity::of(self.check) == Severity::Info,
             "message": bounded(&self.message),
             "nextStep": bounded(&self.next_step),
             "partitions": partitions,

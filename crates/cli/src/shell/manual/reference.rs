@@ -49,7 +49,8 @@ fn the_reference_of_commands_is_fresh() {
 #[test]
 fn the_reference_of_health_findings_is_fresh() {
     let mut page = FINDINGS_INTRODUCTION.to_owned();
-    for HealthCheck { name, severity, guide, meaning } in health_checks::ALL {
+    for HealthCheck { name, severities, guide, meaning } in health_checks::ALL {
+        let severity = Vec::from_iter(severities.iter().map(|it| it.name())).join(" or ");
         let link = guide.strip_prefix("docs/").map(|path| format!(" See the [guide](../{path})."));
         page += &format!("| `{name}` | {severity} | {meaning}{} |\n", link.unwrap_or_default());
     }

@@ -13,6 +13,7 @@ use std::collections::BTreeSet;
 use client::{Address, TopicPartition};
 use protocol::Collect;
 use protocol::health_checks;
+pub use protocol::health_checks::Severity;
 use protocol::topic_names::TRANSACTION_STATE;
 use terminal::measures::{bytes, count_of, duration, id_list};
 
@@ -27,16 +28,6 @@ const FULL_BYTES: u64 = 256 << 20;
 const NEARLY_FULL_DIVISOR: u64 = 10;
 /// A voter that is this many records behind is not just waiting for its next fetch.
 const VOTER_LAG_MAX: i64 = 10_000;
-
-/// The urgency of a finding, the highest first.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Severity {
-    /// Clients are failing or blocked.
-    Critical,
-    /// Redundancy is reduced, or a failure is near.
-    Warning,
-    Info,
-}
 
 /// A problem, or a fact worth knowing.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -173,12 +164,7 @@ impl Findings<'_> {
                 let next_step = "Start the controllers that are down; `klamm server status` on \
                                  their machines shows which. If all run, check the network \
                                  between them.";
-                self.add(
-                    Severity::Critical,
-                    health_checks::NO_ACTIVE_CONTROLLER,
-                    message,
-                    next_step,
-                );
+                self.add(health_checks::NO_ACTIVE_CONTROLLER, message, next_step);
             }
         }
     }
@@ -198,7 +184,7 @@ impl Findings<'_> {
              Kafka broker accepts every record, and a Klamm broker none."
         );
         let next_step = "Run Klamm with confluent.schema.registry.url on every broker.";
-        self.add(Severity::Warning, health_checks::SCHEMA_VALIDATION_PARTIAL, &message, next_step);
+        self.add(health_checks::SCHEMA_VALIDATION_PARTIAL, &message, next_step);
     }
 
     fn check_voters(&mut self, quorum: &Quorum) {
@@ -225,12 +211,7 @@ impl Findings<'_> {
                         voter.directory_id
                     ),
                 );
-                let finding = self.add(
-                    Severity::Warning,
-                    health_checks::CONTROLLER_NO_VOTE,
-                    message,
-                    next_step,
-                );
+                let finding = self.add(health_checks::CONTROLLER_NO_VOTE, message, next_step);
                 (finding.command, finding.nodes) = (command, vec![id]);
                 continue;
             }
@@ -241,8 +222,7 @@ impl Findings<'_> {
             let message =
                 format!("Voter {id} has not fetched from the active controller {since}.{margin}");
             let next_step = format!("Start controller {id}, or check its log and its network.");
-            self.add(Severity::Warning, health_checks::VOTER_DOWN, message, next_step).nodes =
-                vec![id];
+            self.add(health_checks::VOTER_DOWN, message, next_step).nodes = vec![id];
         }
         if let [one, other] = &quorum.voters[..]
             && up_count == 2
@@ -251,16 +231,14 @@ impl Findings<'_> {
             let next_step = "Add a third voter: run `klamm metadata-quorum add-controller` with \
                              the configuration file of a running controller.";
             let nodes = vec![one.id, other.id];
-            self.add(Severity::Warning, health_checks::TWO_VOTERS, message, next_step).nodes =
-                nodes;
+            self.add(health_checks::TWO_VOTERS, message, next_step).nodes = nodes;
         }
         for voter in quorum.voters.iter().filter(|voter| !voter.is_down()) {
             if let Some(lag) = voter.lag.filter(|lag| *lag > VOTER_LAG_MAX) {
                 let id = voter.id;
                 let message = format!("Voter {id} is {lag} records behind the active controller.");
                 let next_step = "Wait for it to catch up before restarting another controller.";
-                self.add(Severity::Warning, health_checks::VOTER_LAGGING, message, next_step)
-                    .nodes = vec![id];
+                self.add(health_checks::VOTER_LAGGING, message, next_step).nodes = vec![id];
             }
         }
     }
@@ -280,12 +258,7 @@ impl Findings<'_> {
                     let next_step =
                         "Start it. If it is gone for good, move its replicas and unregister it.";
                     let command = self.drain_command(id);
-                    let finding = self.add(
-                        Severity::Warning,
-                        health_checks::BROKER_FENCED,
-                        message,
-                        next_step,
-                    );
+                    let finding = self.add(health_checks::BROKER_FENCED, message, next_step);
                     (finding.command, finding.nodes) = (command, vec![id]);
                 }
             }
@@ -311,8 +284,10 @@ impl Findings<'_> {
                          Otherwise check the network, and set the broker's advertised.listeners to \
                          an address that clients can reach.";
         }
-        let severity = if led.is_empty() { Severity::Warning } else { Severity::Critical };
-        let finding = self.add(severity, health_checks::BROKER_UNREACHABLE, message, next_step);
+        let finding = self.add(health_checks::BROKER_UNREACHABLE, message, next_step);
+        if !led.is_empty() {
+            finding.severity = Severity::Critical;
+        }
         (finding.nodes, finding.partitions) = (vec![id], users_first(led));
     }
 
@@ -320,8 +295,7 @@ impl Findings<'_> {
         if report.quorum == QuorumState::Missing && self.snapshot.quorum.active().is_some() {
             let message = format!("Broker {id} cannot reach the active controller.");
             let next_step = "Check its log, and its network path to the controller listeners.";
-            self.add(Severity::Warning, health_checks::BROKER_ISOLATED, message, next_step).nodes =
-                vec![id];
+            self.add(health_checks::BROKER_ISOLATED, message, next_step).nodes = vec![id];
         }
         match &report.findings {
             Ok(findings) => self.found.extend_from_slice(findings),
@@ -342,24 +316,23 @@ impl Findings<'_> {
             let next_step = "The broker's log names the disk error. Repair or replace the disk, \
                              then restart the broker.";
             let message = format!("{subject} is offline.");
-            self.add(Severity::Critical, health_checks::LOG_DIR_OFFLINE, message, next_step)
-                .nodes = vec![id];
+            self.add(health_checks::LOG_DIR_OFFLINE, message, next_step).nodes = vec![id];
             return;
         }
         let (Some(total), Some(usable)) = (directory.total_bytes, directory.usable_bytes) else {
             return;
         };
-        let (severity, check, state) = if usable < FULL_BYTES.min(total / 100) {
-            (Severity::Critical, health_checks::LOG_DIR_FULL, "full")
+        let (check, state) = if usable < FULL_BYTES.min(total / 100) {
+            (health_checks::LOG_DIR_FULL, "full")
         } else if usable < total / NEARLY_FULL_DIVISOR {
-            (Severity::Warning, health_checks::LOG_DIR_NEARLY_FULL, "nearly full")
+            (health_checks::LOG_DIR_NEARLY_FULL, "nearly full")
         } else {
             return;
         };
         let message = format!("{subject} is {state}: {} of {} free.", bytes(usable), bytes(total));
         let next_step = "Grow the disk, lower the retention of large topics, or move partitions.";
         let command = self.command("log-dirs", &format!("--describe --broker-list {id}"));
-        let finding = self.add(severity, check, message, next_step);
+        let finding = self.add(check, message, next_step);
         (finding.command, finding.nodes) = (command, vec![id]);
     }
 
@@ -373,8 +346,7 @@ impl Findings<'_> {
             let message = format!("Broker {id} has replicas, but is down or unregistered.");
             let next_step = "Start it. If it is gone for good, replace its replicas.";
             let command = self.drain_command(id);
-            let finding =
-                self.add(Severity::Warning, health_checks::BROKER_MISSING, message, next_step);
+            let finding = self.add(health_checks::BROKER_MISSING, message, next_step);
             (finding.command, finding.nodes) = (command, vec![id]);
         }
     }
@@ -420,7 +392,7 @@ impl Findings<'_> {
                     self.command("topics", &format!("--describe {}", kind.filter)),
                 ),
             };
-            let finding = self.add(kind.severity, kind.check, message, next_step);
+            let finding = self.add(kind.check, message, next_step);
             (finding.command, finding.nodes, finding.partitions) = (command, nodes, partitions);
         }
     }
@@ -463,8 +435,7 @@ impl Findings<'_> {
             (&first.partition, first.start_offset);
         let abort = format!("abort --topic {topic} --partition {index} --start-offset {offset}");
         let command = self.command("transactions", &abort);
-        let finding =
-            self.add(Severity::Critical, health_checks::HANGING_TRANSACTIONS, message, next_step);
+        let finding = self.add(health_checks::HANGING_TRANSACTIONS, message, next_step);
         (finding.command, finding.partitions) = (command, partitions);
     }
 
@@ -495,8 +466,7 @@ impl Findings<'_> {
             some_names(&partitions)
         );
         let command = self.command("reassign-partitions", "--list --wait");
-        let finding =
-            self.add(Severity::Info, health_checks::REASSIGNMENTS, message, "Follow the progress.");
+        let finding = self.add(health_checks::REASSIGNMENTS, message, "Follow the progress.");
         (finding.command, finding.partitions) = (command, partitions);
     }
 
@@ -516,26 +486,25 @@ impl Findings<'_> {
         let next_step = "Wait for the automatic leader rebalance, or start an election.";
         let command =
             self.command("leader-election", "--election-type preferred --all-topic-partitions");
-        let finding = self.add(Severity::Info, health_checks::LEADER_IMBALANCE, message, next_step);
+        let finding = self.add(health_checks::LEADER_IMBALANCE, message, next_step);
         (finding.command, finding.partitions) = (command, partitions);
     }
 
     fn skip(&mut self, subject: &str, reason: &str) {
         let message = format!("{subject} could not be checked: {reason}");
         let next_step = "Check the permissions of this client, or raise --timeout.";
-        self.add(Severity::Info, health_checks::NOT_CHECKED, message, next_step);
+        self.add(health_checks::NOT_CHECKED, message, next_step);
     }
 
     fn add(
         &mut self,
-        severity: Severity,
         check: &'static str,
         message: impl Into<String>,
         next_step: impl Into<String>,
     ) -> &mut Finding {
         let index = self.found.len();
         self.found.push(Finding {
-            severity,
+            severity: Severity::of(check),
             check: check.to_owned(),
             message: message.into(),
             next_step: next_step.into(),
@@ -558,7 +527,6 @@ impl Findings<'_> {
 /// The finding for the partitions in one condition.
 struct PartitionCheck {
     condition: Condition,
-    severity: Severity,
     check: &'static str,
     state: &'static str,
     advice: &'static str,
@@ -569,7 +537,6 @@ struct PartitionCheck {
 const PARTITION_CHECKS: [PartitionCheck; 3] = [
     PartitionCheck {
         condition: Condition::Offline,
-        severity: Severity::Critical,
         check: health_checks::OFFLINE_PARTITIONS,
         state: "offline, without a leader that responds",
         advice: "If no in-sync replica can come back, an unclean election (see `klamm \
@@ -579,7 +546,6 @@ const PARTITION_CHECKS: [PartitionCheck; 3] = [
     },
     PartitionCheck {
         condition: Condition::UnderMinIsr,
-        severity: Severity::Critical,
         check: health_checks::UNDER_MIN_ISR_PARTITIONS,
         state: "below min.insync.replicas, rejecting writes with acks=all",
         advice: "Writes resume when enough replicas have rejoined the ISR.",
@@ -587,7 +553,6 @@ const PARTITION_CHECKS: [PartitionCheck; 3] = [
     },
     PartitionCheck {
         condition: Condition::UnderReplicated,
-        severity: Severity::Warning,
         check: health_checks::UNDER_REPLICATED_PARTITIONS,
         state: "under-replicated",
         advice: "A broker that runs rejoins the ISR when it has caught up; do not restart \

@@ -48,7 +48,7 @@ pub(super) fn print(
     writeln!(out, "Cluster {}: {}", snapshot.topology.cluster_id, status(findings))?;
     let shows_colors = out.is_terminal() && terminal::shows_colors(&io::stdout());
     for (severity, cause, consequences) in incidents(findings) {
-        let (label, style) = label(severity);
+        let (label, style) = (severity.name(), style_of(severity));
         let label = format!("{:INDENT$}", label.to_uppercase());
         let label = if shows_colors { style.paint(&label) } else { label };
         write!(out, "\n{label}{}", paragraph(cause, INDENT))?;
@@ -71,11 +71,11 @@ fn status(findings: &[Finding]) -> &'static str {
     }
 }
 
-const fn label(severity: Severity) -> (&'static str, Style) {
+const fn style_of(severity: Severity) -> Style {
     match severity {
-        Severity::Critical => ("critical", Style::Failure),
-        Severity::Warning => ("warning", Style::Warning),
-        Severity::Info => ("info", Style::Heading),
+        Severity::Critical => Style::Failure,
+        Severity::Warning => Style::Warning,
+        Severity::Info => Style::Heading,
     }
 }
 
@@ -173,7 +173,7 @@ fn finding_json(finding: &Finding, findings: &[Finding]) -> String {
     let partitions = finding.partitions.iter();
     let partitions = partitions.map(|it| json!({"topic": it.topic, "partition": it.partition}));
     Object::new()
-        .with("severity", label(finding.severity).0)
+        .with("severity", finding.severity.name())
         .with("check", finding.check.as_str())
         .with("message", finding.message.as_str())
         .with("nextStep", finding.next_step.as_str())
