@@ -63,8 +63,6 @@ pub(super) struct Situation<'a> {
     pub(super) timeout: Option<Duration>,
     /// None while ZooKeeper is unavailable.
     pub(super) view: Option<&'a View>,
-    /// Returns whether ZooKeeper accepts a TCP connection. It is called only after a timeout.
-    pub(super) is_listening: &'a dyn Fn() -> bool,
     /// Whether an earlier view [showed a cluster](View::shows_cluster).
     pub(super) has_seen_cluster: bool,
     /// The time since a member came or went, or ZooKeeper did.
@@ -78,8 +76,9 @@ pub(super) enum Decision {
     StartAfterTimeout(Start, String),
     Wait(String),
     Refuse(String),
-    /// ZooKeeper is running but rejects this broker, which would therefore never find its peers.
-    Rejected,
+    /// Like `StartAfterTimeout`, but only if ZooKeeper accepts no connection. A ZooKeeper that
+    /// accepts connections is rejecting this broker, which would therefore never find its peers.
+    StartIfZooKeeperIsDown(Start, String),
 }
 
 impl Situation<'_> {
@@ -147,8 +146,8 @@ pub(super) fn decide(situation: &Situation<'_>) -> Decision {
             let timeout = if expects_peers { PEER_TIMEOUT } else { SINGLE_BROKER_TIMEOUT };
             let reason = "ZooKeeper, where brokers with one KAFKA_ZOOKEEPER_CONNECT meet";
             match situation.wait_or_start(timeout, reason.to_owned(), Start::alone(id)) {
-                Decision::StartAfterTimeout(..) if expects_peers && (situation.is_listening)() => {
-                    Decision::Rejected
+                Decision::StartAfterTimeout(start, reason) if expects_peers => {
+                    Decision::StartIfZooKeeperIsDown(start, reason)
                 }
                 decision => decision,
             }

@@ -63,19 +63,26 @@ impl Session {
                 needs_peers: self.discovery.needs_peers(),
                 timeout: self.discovery.timeout,
                 view: view.as_ref().ok(),
-                is_listening: &|| local::accepts_connections(&self.discovery.connect_string),
                 has_seen_cluster,
                 unchanged_for: changed.elapsed(),
             });
             let reason = match (decision, view) {
                 (Decision::Start(start), view) => return Ok(self.begin(&start, view.ok())),
-                (Decision::Rejected, view) => bail!(
-                    "ZooKeeper is running, but this broker cannot use it to find the other \
+                (Decision::StartIfZooKeeperIsDown(..), view)
+                    if local::accepts_connections(&self.discovery.connect_string) =>
+                {
+                    bail!(
+                        "ZooKeeper is running, but this broker cannot use it to find the other \
                      brokers: {}.\n{}",
-                    view.err().map(|error| format!("{error:#}")).unwrap_or_default(),
-                    self.discovery.without_zookeeper
-                ),
-                (Decision::StartAfterTimeout(start, reason), view) => {
+                        view.err().map(|error| format!("{error:#}")).unwrap_or_default(),
+                        self.discovery.without_zookeeper
+                    )
+                }
+                (
+                    Decision::StartAfterTimeout(start, reason)
+                    | Decision::StartIfZooKeeperIsDown(start, reason),
+                    view,
+                ) => {
                     tools::cluster::warn(format_args!(
                         "starting a new cluster, and no longer waiting for {reason}"
                     ));

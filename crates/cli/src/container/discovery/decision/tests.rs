@@ -46,7 +46,6 @@ fn situation<'a>(own: &'a Member, view: Option<&'a View>, time: Duration) -> Sit
         needs_peers: false,
         timeout: None,
         view,
-        is_listening: &|| false,
         has_seen_cluster: false,
         unchanged_for: time,
     }
@@ -60,7 +59,7 @@ fn outcome(situation: &Situation<'_>) -> String {
         Decision::StartAfterTimeout(start, _) => format!("{} times out", start.id),
         Decision::Wait(reason) => format!("waits for {reason}"),
         Decision::Refuse(reason) => format!("refuses: {reason}"),
-        Decision::Rejected => "is rejected".to_owned(),
+        Decision::StartIfZooKeeperIsDown(start, _) => format!("{} checks ZooKeeper", start.id),
     }
 }
 
@@ -134,7 +133,7 @@ fn the_wait_of_a_new_broker_is_limited_and_names_the_variable_that_skips_it() {
     let twin = Member { name: empty(1).name, ..empty(2) };
     for (own, view, expected) in [
         (empty(1), None, "1 times out"),
-        (empty(2), None, "2 times out"),
+        (empty(2), None, "2 checks ZooKeeper"),
         (empty(1), Some(view(&[empty(1)], &[2])), "1 times out"),
         (twin.clone(), Some(view(&[ready(1, "A"), twin.clone()], &[1])), "2 times out"),
         (twin.clone(), Some(view(&[ready(1, "A"), twin.clone()], &[1, 3, 4])), "refuses"),
@@ -248,7 +247,7 @@ fn a_timeout_of_zero_still_reads_a_running_zookeeper() {
     let (own, timeout) = (empty(2), Some(Duration::ZERO));
     let after = |time| outcome(&Situation { timeout, ..situation(&own, None, time) });
     assert!(after(Duration::ZERO).starts_with("waits"));
-    assert_eq!(after(CONNECT_TIME), "2 times out");
+    assert_eq!(after(CONNECT_TIME), "2 checks ZooKeeper");
 }
 
 #[test]
@@ -264,10 +263,10 @@ fn an_outage_of_zookeeper_does_not_end_the_wait_for_a_cluster() {
 fn a_broker_that_expects_peers_does_not_start_alone_beside_a_zookeeper_that_rejects_it() {
     let rejected = |id, needs_peers, time| {
         let own = empty(id);
-        outcome(&Situation { needs_peers, is_listening: &|| true, ..situation(&own, None, time) })
+        outcome(&Situation { needs_peers, ..situation(&own, None, time) })
     };
-    assert_eq!(rejected(2, false, LONG), "is rejected");
-    assert_eq!(rejected(1, true, LONG), "is rejected");
+    assert_eq!(rejected(2, false, LONG), "2 checks ZooKeeper");
+    assert_eq!(rejected(1, true, LONG), "1 checks ZooKeeper");
     assert_eq!(rejected(1, false, LONG), "1 times out");
     assert!(rejected(2, false, SETTLE_TIME).starts_with("waits for ZooKeeper"));
 }
