@@ -42,36 +42,34 @@ pub(super) fn start_creation(file: Definitions, config: BrokerConfig) {
     thread::spawn(move || {
         // The registry and the worker start after the broker, and may need the file's users and
         // ACLs. Connectors come last, because they may need the schemas.
-        let has_registry = api(Service::Registry).is_some();
-        let stages = [
-            Some((false, false)),
-            file.has_schemas().then_some((true, false)),
-            file.has_connectors().then_some((has_registry, true)),
-        ];
-        for (with_registry, with_worker) in stages.into_iter().flatten() {
-            let mut part = file.clone();
-            part.retain_services(with_registry, with_worker);
-            let connection = |admin| Connection {
-                admin,
-                registry: api(Service::Registry).filter(|_| with_registry),
-                worker: api(Service::Connect).filter(|_| with_worker),
-            };
+        let (has_schemas, has_connectors) = (file.has_schemas(), file.has_connectors());
+        let [of_brokers, of_registry, of_worker] = file.split_by_service();
+        let apply = |part, service| {
             let action = format!("apply {CLUSTER_FILE_VARIABLE}");
-            retry::until_done(&action, || create(&part, &config, connection));
+            retry::until_done(&action, || create(&part, &config, service));
+        };
+        apply(of_brokers, None);
+        if has_schemas {
+            apply(of_registry, Some(Service::Registry));
+        }
+        if has_connectors {
+            apply(of_worker, Some(Service::Connect));
         }
         info!("the cluster has the definitions of {CLUSTER_FILE_VARIABLE}");
     });
 }
 
-/// Fails if a later attempt may succeed, as when the other brokers are still starting.
-fn create(
-    file: &Definitions,
-    config: &BrokerConfig,
-    connection: impl FnOnce(Admin) -> Connection,
-) -> Result<()> {
+/// Creates the definitions of one `service`, or of the brokers. Fails if a later attempt may
+/// succeed, as when the other brokers are still starting.
+fn create(file: &Definitions, config: &BrokerConfig, service: Option<Service>) -> Result<()> {
     let builder = server::own_cluster(config)?;
     tools::cluster::run(async {
-        let connection = connection(Admin::new(&builder.connect().await?)?);
+        let api_if_used = |wanted| service.filter(|service| *service == wanted).and_then(api);
+        let connection = Connection {
+            admin: Admin::new(&builder.connect().await?)?,
+            registry: api_if_used(Service::Registry),
+            worker: api_if_used(Service::Connect),
+        };
         let plan = apply::plan(&connection, file, Mode::CreateMissing).await?;
         let mut execution = Execution::new(&connection, &plan.changes);
         while execution.step().await? {}

@@ -136,14 +136,16 @@ impl Definitions {
         self.connectors.as_ref().is_some_and(|connectors| !connectors.is_empty())
     }
 
-    /// Leaves out the sections for a registry or a worker that is not there.
-    pub fn retain_services(&mut self, has_registry: bool, has_worker: bool) {
-        if !has_registry {
-            (self.schema_compatibility, self.schemas) = (None, None);
-        }
-        if !has_worker {
-            self.connectors = None;
-        }
+    /// Splits the definitions into those for the brokers, the schema registry and the Connect
+    /// worker, in this order.
+    pub fn split_by_service(mut self) -> [Self; 3] {
+        let of_registry = Self {
+            schema_compatibility: self.schema_compatibility.take(),
+            schemas: self.schemas.take(),
+            ..Self::default()
+        };
+        let of_worker = Self { connectors: self.connectors.take(), ..Self::default() };
+        [self, of_registry, of_worker]
     }
 }
 
