@@ -19,6 +19,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use crate::BoxFuture;
+use crate::transport::tcp::Socket;
 
 /// The number of large messages after which their source is bulk.
 const LARGE_COUNT_MIN: u8 = 4;
@@ -63,10 +64,12 @@ impl Volume {
     }
 }
 
-/// Runs `work` on `bulk_runtime` while `volume` is bulk, and otherwise in the current task. Returns
-/// `None` if `bulk_runtime` has shut down. Dropping the future also cancels the work.
+/// Runs `work` on `bulk_runtime` while `volume` is bulk, and otherwise in the current task. The
+/// work's `socket` moves along. Returns `None` if `bulk_runtime` has shut down. Dropping the future
+/// also cancels the work.
 pub(crate) async fn run<T: Send + 'static>(
     mut work: BoxFuture<'static, T>,
+    socket: Option<Arc<Socket>>,
     volume: &Arc<Volume>,
     bulk_runtime: &Handle,
 ) -> Option<T> {
@@ -74,13 +77,17 @@ pub(crate) async fn run<T: Send + 'static>(
         if let Some(output) = run_while(false, &mut work, volume).await {
             return Some(output);
         }
-        let (mut task, volume) = (JoinSet::new(), Arc::clone(volume));
-        let moved = async move { run_while(true, &mut work, &volume).await.ok_or(work) };
+        let (mut task, volume, moved_socket) = (JoinSet::new(), Arc::clone(volume), socket.clone());
+        let moved = async move {
+            moved_socket.inspect(|socket| socket.move_to_current_runtime());
+            run_while(true, &mut work, &volume).await.ok_or(work)
+        };
         task.spawn_on(moved, bulk_runtime);
         match task.join_next().await?.ok()? {
             Ok(output) => return Some(output),
             Err(unfinished) => work = unfinished,
         }
+        socket.as_deref().inspect(|socket| socket.move_to_current_runtime());
     }
 }
 
@@ -142,7 +149,7 @@ mod tests {
             was_on_bulk
         };
         let live = Builder::new_current_thread().build().unwrap();
-        let was_on_bulk = live.block_on(run(Box::pin(work), &volume, bulk.handle()));
+        let was_on_bulk = live.block_on(run(Box::pin(work), None, &volume, bulk.handle()));
         assert_eq!(was_on_bulk.unwrap(), [false, true, true, false]);
     }
 
@@ -158,7 +165,9 @@ mod tests {
         let volume = Arc::<Volume>::default();
         note_all(&volume, true, &[0; 4]);
         let task =
-            crate::spawn(async move { run(Box::pin(work), &volume, &Handle::current()).await });
+            crate::spawn(
+                async move { run(Box::pin(work), None, &volume, &Handle::current()).await },
+            );
         moved.await.unwrap();
         task.abort();
         assert!(dropped.await.is_err());

@@ -2,15 +2,15 @@
 //! used. The file's `FileSource` is responsible for keeping slow reads off the worker threads.
 
 use crate::file_slice::FileSlice;
+use crate::transport::tcp::TcpWriteHalf;
 use std::io;
 use tokio::io::AsyncWriteExt;
-use tokio::net::tcp::OwnedWriteHalf;
 
 const COPY_BYTES_MAX: usize = 256 << 10;
 
 /// Copies the first bytes of `slice` into a buffer and writes them to the socket. Returns the
 /// number of bytes sent.
-pub(crate) async fn send_copy(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
+pub(crate) async fn send_copy(stream: &mut TcpWriteHalf, slice: &FileSlice) -> io::Result<usize> {
     let bytes = slice.copy(COPY_BYTES_MAX).await?;
     stream.write_all(&bytes).await?;
     Ok(bytes.len())

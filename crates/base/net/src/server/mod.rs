@@ -158,6 +158,8 @@ impl Server {
         // Ignore a join error. The task is canceled when the runtime shuts down, and then there is
         // nothing left to wait for.
         let _ = self.task.await;
+        // A connection on the bulk runtime may still be finishing its last poll.
+        self.drain.closed().await;
     }
 
     /// Returns the address on which the server listens.

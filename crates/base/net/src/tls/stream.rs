@@ -9,10 +9,11 @@
 use super::TlsError;
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
-use crate::transport::{Connection, WriteHalf};
+use crate::transport::{Connection, WriteHalf, tcp};
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
+use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt, ReadBuf, ReadHalf};
 use tokio_rustls::TlsStream;
@@ -48,6 +49,7 @@ struct Writer {
     /// The buffer through which file slices are copied for encryption. It is reused within a
     /// response, and freed by the next flush.
     file_buffer: Vec<u8>,
+    socket: Option<Arc<tcp::Socket>>,
 }
 
 /// Wraps a TLS stream whose handshake is complete in a [`Connection`]. The peer sees the end of the
@@ -63,8 +65,9 @@ pub(super) fn into_connection(
         TlsStream::Server(stream) => stream.get_mut().1.set_buffer_limit(limit),
     }
     stream.get_mut().0.is_limited = false;
+    let socket = stream.get_ref().0.writer.socket();
     let (reader, half) = tokio::io::split(stream);
-    let writer = Box::new(Writer { half, file_buffer: Vec::new() });
+    let writer = Box::new(Writer { half, file_buffer: Vec::new(), socket });
     Connection { peer, local, reader: Box::new(Reader(reader)), writer }
 }
 
@@ -187,6 +190,10 @@ impl WriteHalf for Writer {
             self.half.write_all(buffer).await?;
             Ok(size)
         })
+    }
+
+    fn socket(&self) -> Option<Arc<tcp::Socket>> {
+        self.socket.clone()
     }
 }
 

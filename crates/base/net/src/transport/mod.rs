@@ -20,6 +20,7 @@ use crate::file_slice::FileSlice;
 use std::fmt::{self, Debug};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
+use std::sync::Arc;
 use tokio::io::{AsyncRead, AsyncWrite};
 
 pub use address::Address;
@@ -87,6 +88,11 @@ pub trait WriteHalf: AsyncWrite + Send + Unpin {
     /// the file ends before the slice does. The caller must then close the connection, because the
     /// frame's size field has already announced the missing bytes to the peer.
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>>;
+
+    /// Returns the socket that carries the connection, or `None` if the transport has no sockets.
+    fn socket(&self) -> Option<Arc<tcp::Socket>> {
+        None
+    }
 }
 
 impl Debug for Connection {

@@ -13,12 +13,13 @@
 
 use crate::file_slice::FileSlice;
 use crate::platform::copy::send_copy;
+use crate::transport::tcp::{Half, TcpWriteHalf};
 use rustix::fs::sendfile;
 use rustix::io::{ReadWriteFlags, preadv2};
 use std::fs;
+use std::future::poll_fn;
 use std::io::{self, IoSliceMut};
 use tokio::io::Interest;
-use tokio::net::tcp::OwnedWriteHalf;
 
 /// The maximum number of bytes that one call sends. The limit is small, so that a few probes cover
 /// the whole range, and so that other connections on the worker thread are not starved.
@@ -28,19 +29,24 @@ const STEP_BYTES_MAX: usize = 256 << 10;
 const PROBE_DISTANCE_BYTES: usize = 128 << 10;
 
 /// Sends the first bytes of `slice`, and returns the number of bytes sent.
-pub(crate) async fn send_file(stream: &mut OwnedWriteHalf, slice: &FileSlice) -> io::Result<usize> {
+pub(crate) async fn send_file(stream: &mut TcpWriteHalf, slice: &FileSlice) -> io::Result<usize> {
     let size = slice.size.min(STEP_BYTES_MAX);
     let Some(file) = slice.source.system_file().await? else {
         return send_copy(stream, slice).await;
     };
     loop {
-        let tcp: &tokio::net::TcpStream = stream.as_ref();
-        tcp.writable().await?;
+        let socket = &stream.0;
+        poll_fn(|context| {
+            socket.poll(Half::Writing, context, |tcp, context| tcp.poll_write_ready(context))
+        })
+        .await?;
         let (mut position, mut sent) = (slice.position, None);
         let mut send_if_cached = || {
             if is_cached(&file, position, size) {
-                let send = || Ok(sendfile(tcp, &*file, Some(&mut position), size)?);
-                sent = Some(tcp.try_io(Interest::WRITABLE, send));
+                sent = Some(socket.with(|tcp| {
+                    let send = || Ok(sendfile(tcp, &*file, Some(&mut position), size)?);
+                    tcp.try_io(Interest::WRITABLE, send)
+                }));
             }
         };
         slice.source.run_read(size, &mut send_if_cached).await;

@@ -3,6 +3,7 @@
 
 mod listen;
 mod resolver;
+mod socket;
 
 use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
@@ -12,10 +13,13 @@ use resolver::Resolver;
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::{IpAddr, SocketAddr};
 use std::pin::Pin;
-use std::task::{Context, Poll};
+use std::sync::Arc;
+use std::task::{Context, Poll, Waker};
 use tokio::io::AsyncWrite;
-use tokio::net::tcp::OwnedWriteHalf;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
+
+pub(crate) use socket::Half;
+pub use socket::Socket;
 
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
@@ -39,9 +43,8 @@ pub struct TcpOptions {
     pub listen_backlog_size: Option<u32>,
 }
 
-struct TcpWriteHalf {
-    stream: OwnedWriteHalf,
-}
+/// The sending half of a socket. Dropping the value ends the stream for the peer.
+pub(crate) struct TcpWriteHalf(pub(crate) Arc<Socket>);
 
 impl TcpTransport {
     pub fn new(options: TcpOptions) -> Self {
@@ -104,37 +107,50 @@ impl Transport for TcpTransport {
 
 impl WriteHalf for TcpWriteHalf {
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>> {
-        Box::pin(platform::send_file(&mut self.stream, slice))
+        Box::pin(platform::send_file(self, slice))
+    }
+
+    fn socket(&self) -> Option<Arc<Socket>> {
+        Some(Arc::clone(&self.0))
     }
 }
 
 impl AsyncWrite for TcpWriteHalf {
     fn poll_write(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         bytes: &[u8],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write(context, bytes)
+        self.0.poll(Half::Writing, context, |stream, context| stream.poll_write(context, bytes))
     }
 
     fn poll_write_vectored(
-        mut self: Pin<&mut Self>,
+        self: Pin<&mut Self>,
         context: &mut Context<'_>,
         parts: &[IoSlice<'_>],
     ) -> Poll<io::Result<usize>> {
-        Pin::new(&mut self.stream).poll_write_vectored(context, parts)
+        self.0.poll(Half::Writing, context, |stream, context| {
+            stream.poll_write_vectored(context, parts)
+        })
     }
 
     fn is_write_vectored(&self) -> bool {
         true
     }
 
-    fn poll_flush(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_flush(context)
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
     }
 
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Pin::new(&mut self.stream).poll_shutdown(context)
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.0.poll(Half::Writing, context, AsyncWrite::poll_shutdown)
+    }
+}
+
+impl Drop for TcpWriteHalf {
+    fn drop(&mut self) {
+        // A shutdown never waits, and fails only if the connection has already ended.
+        let _ = Pin::new(self).poll_shutdown(&mut Context::from_waker(Waker::noop()));
     }
 }
 
@@ -153,12 +169,12 @@ fn into_connection(stream: TcpStream, peer: SocketAddr) -> io::Result<Connection
     // for more data would only add latency.
     stream.set_nodelay(true)?;
     let local = stream.local_addr()?;
-    let (reader, stream) = stream.into_split();
+    let socket = Socket::new(stream);
     Ok(Connection {
         peer,
         local,
-        reader: Box::new(reader),
-        writer: Box::new(TcpWriteHalf { stream }),
+        reader: Box::new(socket::Reader(Arc::clone(&socket))),
+        writer: Box::new(TcpWriteHalf(socket)),
     })
 }
 
