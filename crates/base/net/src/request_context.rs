@@ -124,12 +124,14 @@ impl RequestContext {
     }
 
     /// Decodes the request header in `frame`. Returns the context, and the position at which the
-    /// request body starts.
+    /// request body starts. `client_id` holds the id of the connection's previous request, which is
+    /// reused if the client sends the same id again.
     ///
     /// # Errors
     /// Fails if the header is malformed or has an unknown API key.
     pub(crate) fn read(
         connection: &Arc<ConnectionContext>,
+        client_id: &mut Option<Arc<str>>,
         frame: &[u8],
         received_at: Instant,
     ) -> Result<(Self, usize), HeaderError> {
@@ -139,12 +141,15 @@ impl RequestContext {
         let mut reader = Reader::new(frame);
         let header_version = api_key.request_header_version(api_version);
         let header = RequestHeader::decode(&mut reader, header_version)?;
+        if client_id.as_deref() != header.client_id.as_deref() {
+            *client_id = header.client_id.as_deref().map(Arc::from);
+        }
         let context = Self {
             connection: Arc::clone(connection),
             api_key,
             api_version,
             correlation_id: header.correlation_id,
-            client_id: header.client_id.map(|id| id.as_ref().into()),
+            client_id: client_id.clone(),
             received_at,
         };
         Ok((context, frame.len() - reader.remaining()))
@@ -180,7 +185,7 @@ mod tests {
     }
 
     fn read(frame: &[u8]) -> Result<(RequestContext, usize), HeaderError> {
-        RequestContext::read(&connection(), frame, Instant::now())
+        RequestContext::read(&connection(), &mut Some("earlier".into()), frame, Instant::now())
     }
 
     fn header(key: i16, version: i16, header_version: i16) -> Vec<u8> {

@@ -97,9 +97,9 @@ impl Outgoing<'_> {
     async fn answer(&mut self, pending: Pending) -> Result<bool, CloseReason> {
         let has_waited = matches!(pending.stage, Stage::Later(_));
         let (answer, completed_at) = match pending.stage {
-            Stage::Done(answer, completed_at) => (answer, completed_at),
+            Stage::Done(answer, completed_at) => (answer, Some(completed_at)),
             Stage::Later(later) => match self.complete(later).await? {
-                Some(answer) => (answer, Instant::now()),
+                Some(answer) => (answer, None),
                 None => return Ok(false),
             },
         };
@@ -126,7 +126,7 @@ impl Outgoing<'_> {
             received_at: pending.context.received_at,
             started_at: pending.started_at,
             handled_at: pending.handled_at,
-            completed_at,
+            completed_at: completed_at.unwrap_or(send_started_at),
             send_started_at,
             sent_at: send_started_at,
         };

@@ -71,6 +71,8 @@ pub(super) struct Shared {
 struct Incoming {
     shared: Arc<Shared>,
     context: Arc<ConnectionContext>,
+    /// The client id of the most recent request.
+    client_id: Option<Arc<str>>,
     frames: FrameReader<Source>,
     flow: Arc<Flow>,
     timeouts: Timeouts,
@@ -177,6 +179,7 @@ async fn serve_requests(
     // The queue holds boxes to save memory, because a tokio channel allocates room for 32 items at
     // a time.
     let (queue, pending) = mpsc::channel(shared.config.in_flight_count_max.max(1));
+    let socket = connection.writer.socket();
     let writer = Arc::new(Mutex::new(connection.writer));
     let flow = Arc::new(Flow::new(Arc::clone(&writer)));
     shared.open.insert(context.id, &flow);
@@ -193,6 +196,7 @@ async fn serve_requests(
         flow: Arc::clone(&flow),
         shared: Arc::clone(shared),
         context,
+        client_id: None,
         timeouts,
         pipelined_api: None,
         sasl,
@@ -200,6 +204,8 @@ async fn serve_requests(
     };
     let (listener, volume) = (Arc::clone(shared), Arc::clone(&flow.volume));
     let served = Box::pin(async move {
+        // `Server::drain` waits for all receivers, and thereby for this future on any runtime.
+        let _running = drain.clone();
         let reading = pin!(async {
             let end = incoming.run(queue, drain).await;
             drop(incoming);
@@ -217,7 +223,9 @@ async fn serve_requests(
             (End::AnswersEnded, written) => written.err().unwrap_or(CloseReason::PeerClosed),
         }
     });
-    crate::bulk::run(served, &volume, &shared.bulk_runtime).await.unwrap_or(CloseReason::Drained)
+    crate::bulk::run(served, socket, &volume, &shared.bulk_runtime)
+        .await
+        .unwrap_or(CloseReason::Drained)
 }
 
 impl Incoming {
@@ -401,7 +409,9 @@ impl Incoming {
         frame: Frame,
         queue: &mpsc::Sender<Box<Pending>>,
     ) -> Result<Request, End> {
-        let header = RequestContext::read(&self.context, frame.bytes(), Instant::now());
+        let received_at = self.timeouts.last_progress_at();
+        let header =
+            RequestContext::read(&self.context, &mut self.client_id, frame.bytes(), received_at);
         let (context, body_position) = header.map_err(|error| End::Reason(error.into()))?;
         let api_key = context.api_key;
         let is_pipelined = self.pipelined_api == Some(api_key);

@@ -69,6 +69,12 @@ impl Timeouts {
         self.waiting = Waiting::NextRequest;
     }
 
+    /// Returns the start of the current timeout. Right after [`Self::on_frame`], this is the time at
+    /// which the frame was complete.
+    pub(super) const fn last_progress_at(&self) -> Instant {
+        self.since
+    }
+
     /// Records that a response was sent at `at`. The idle timeout for the next request counts from
     /// that time.
     pub(super) fn on_answer(&mut self, at: Instant) {
