@@ -15,7 +15,7 @@ use tokio::sync::Notify;
 use tokio::time::Instant;
 
 /// A request is large if the request and its response have more than this many bytes together.
-const LARGE_BYTES: usize = 256 << 10;
+const LARGE_BYTES: usize = 64 << 10;
 
 pub(super) struct Flow {
     writer: SharedWriter,
