@@ -102,6 +102,7 @@ impl Process {
         }
         disk.limit_descriptors(shares.files);
         prepared.environment.connections_max = shares.connections;
+        disk.pace_background_work(self.runtimes.data.handle().clone());
         super::blocked_workers::guard(disk, prepared.config.node.log_dirs.len(), &self.runtimes);
         Ok(prepared)
     }

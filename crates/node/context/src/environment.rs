@@ -38,8 +38,8 @@ pub struct Environment {
     /// The runtime for TLS handshakes on broker listeners. This may also be the runtime that
     /// handles requests.
     pub tls: Handle,
-    /// The runtime for connections and fetchers that move [bulk](net::bulk) data. This may also be
-    /// the runtime that handles the other requests.
+    /// The runtime for background work, and for connections and fetchers that move
+    /// [bulk](net::bulk) data. This may also be the runtime that handles the other requests.
     pub bulk: Handle,
     /// The interface for reading and changing the node's log levels.
     pub loggers: Arc<dyn Loggers>,

@@ -12,7 +12,7 @@ use std::sync::Arc;
 use net::SpawnInSet;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::sync::lock;
-use storage::disk::in_background;
+use storage::disk::{BACKGROUND_STEP_BYTES, in_background};
 use storage::log::{SegmentUpload, UploadError};
 use tier::deletion::{Decision, Occasion};
 use tier::uploads::{Admission, Care};
@@ -24,9 +24,6 @@ use super::gauges::Operation;
 use super::upkeep::TieredPartition;
 use super::{Cause, RemoteLog, TierError, name_of};
 use partitions::LocalPartition;
-
-/// The bytes that are read and verified between two yields.
-const READ_BYTES: usize = 1 << 20;
 
 /// One attempt to copy a segment.
 struct Attempt<'a> {
@@ -117,7 +114,7 @@ impl Attempt<'_> {
             && let Some(mut upload) =
                 self.checked(log.begin_upload(offsets.clone(), false).await)?
         {
-            while self.checked(upload.read(READ_BYTES).await)?.is_some() {
+            while self.checked(upload.read(BACKGROUND_STEP_BYTES).await)?.is_some() {
                 remote_log.unless_ended(tokio::task::yield_now()).await?;
             }
             self.checked(upload.finish(self.wall_ms()).await)?;
@@ -218,7 +215,7 @@ impl Attempt<'_> {
         let (remote_log, layout) = (self.remote_log, self.remote_log.layout());
         let mut object = remote_log.bucket.create(layout.log_key(&self.name, segment));
         let mut encoder = layout.encoder();
-        while let Some(batches) = self.checked(upload.read(READ_BYTES).await)? {
+        while let Some(batches) = self.checked(upload.read(BACKGROUND_STEP_BYTES).await)? {
             let per_second = remote_log.settings().copy_bytes_per_second;
             let per_second = per_second.min(remote_log.parts.store_config.upload_bytes_per_second);
             remote_log.throttle(&remote_log.copy_quota, batches.len() as u64, per_second).await?;

@@ -15,7 +15,7 @@ use std::task::Poll;
 use tokio::runtime::{Handle, RuntimeFlavor};
 use tokio::task::JoinSet;
 
-use crate::disk::dedicated_threads;
+use crate::disk::caller::on_dedicated_thread;
 
 /// The future that processes one item. It is boxed so that futures that await it can be sent to
 /// another thread.
@@ -111,7 +111,7 @@ impl<T: Send + 'static> Apart<T> {
     pub fn begin(&mut self, work: impl Future<Output = T> + Send + 'static) {
         let runtime = Handle::current();
         if runtime.runtime_flavor() == RuntimeFlavor::MultiThread {
-            self.0.spawn_blocking(move || dedicated_threads::wait_for(&runtime, work));
+            self.0.spawn_blocking(move || on_dedicated_thread(&runtime, work));
         } else {
             self.0.spawn(work);
         }
@@ -149,6 +149,7 @@ mod tests {
     use tokio::runtime::{self, Runtime};
 
     use super::*;
+    use crate::disk::caller::Caller;
     use crate::disk::simulated::poll_once;
 
     /// Number of those that run, and its maximum so far.
@@ -234,10 +235,12 @@ mod tests {
 
     #[test]
     fn only_a_runtime_of_several_threads_has_some_that_may_wait() {
-        let work = |()| -> Work<'static, bool> { Box::pin(async { dedicated_threads::is_here() }) };
+        let work = |()| -> Work<'static, bool> {
+            Box::pin(async { Caller::current() == Caller::Dedicated })
+        };
         let run = |runtime: Runtime| {
             let may_wait = async {
-                assert!(!dedicated_threads::is_here());
+                assert_eq!(Caller::current(), Caller::Request);
                 spread(NonZeroUsize::MIN, vec![()], &work).await
             };
             runtime.block_on(may_wait)

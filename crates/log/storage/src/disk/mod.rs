@@ -15,8 +15,7 @@
 //!
 //! Callers must always refer to a file with the same spelling of its path.
 
-mod background;
-pub(crate) mod dedicated_threads;
+pub(crate) mod caller;
 mod error;
 mod real;
 pub mod simulated;
@@ -27,13 +26,17 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 
-pub use background::in_background;
+pub use caller::in_background;
 pub use error::{DiskError, DiskErrorKind};
 pub use real::RealDisk;
 
 /// The size of a sector, the smallest unit that a device reads or fails to read. Older devices use
 /// a fraction of this size.
 pub const SECTOR_BYTES: usize = 4096;
+
+/// The bytes that background work should read or write at a time. A request may have to wait for
+/// one such step.
+pub const BACKGROUND_STEP_BYTES: usize = 256 << 10;
 
 /// Splits the buffer of a read at `position` at the sector boundaries of the file. Returns the
 /// parts with their positions.

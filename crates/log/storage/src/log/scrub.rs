@@ -23,7 +23,7 @@ use crate::segment::{
 };
 
 /// The number of bytes that a check or a repair reads between two calls to its throttle, [`Pace`].
-pub(super) const PACE_BYTES: u64 = 256 * 1024;
+pub(super) const PACE_BYTES: u64 = crate::disk::BACKGROUND_STEP_BYTES as u64;
 /// The number of bytes that are checked after a suspect location. This is more than a fetch or a
 /// coordinator reads at once with the default settings.
 const NEAR_BYTES: u64 = 8 << 20;

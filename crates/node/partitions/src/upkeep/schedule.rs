@@ -21,6 +21,7 @@ use net::SpawnInSet;
 use protocol::ids::Offset;
 use protocol::topic::TopicPartition;
 use storage::directories::{self, CloseReport, LogDirectory, PartitionLog};
+use storage::disk::in_background;
 use storage::log::LogError;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -95,19 +96,19 @@ pub fn start_upkeep(
     // flush.
     let logs = partitions.logs();
     logs.partitions().iter().for_each(|log| logs.schedule_flush_check(log));
-    let mut tasks = JoinSet::new();
+    let (mut tasks, bulk) = (JoinSet::new(), &partitions.shared.parts.environment.bulk);
     for (index, directory) in logs.directories().iter().enumerate() {
         let directory = || Arc::clone(directory);
         tasks.spawn_boxed(worker().flush(index, directory()));
         tasks.spawn_boxed(worker().retain(directory()));
-        tasks.spawn_boxed(worker().remove(index, directory()));
+        tasks.spawn_boxed_on(worker().remove(index, directory()), bulk);
         tasks.spawn_boxed(worker().checkpoint_recovery_points(directory()));
         tasks.spawn_boxed(worker().checkpoint_log_starts(directory()));
         tasks.spawn_boxed(worker().checkpoint_high_watermarks(directory()));
     }
     tasks.spawn_boxed(worker().flush_for_acknowledgements());
     tasks.spawn_boxed(worker().expire_producers());
-    tasks.spawn_boxed(Compactors::new(partitions, &report, &ended).run());
+    tasks.spawn_boxed_on(Compactors::new(partitions, &report, &ended).run(), bulk);
     BackgroundTasks { end, tasks }
 }
 
@@ -218,7 +219,8 @@ impl Worker {
                 return;
             }
             let now_ms = partitions.shared.wall_ms();
-            due_ms = partitions.logs().remove_due(&directory, now_ms).await.next_due_ms;
+            let removal = partitions.logs().remove_due(&directory, now_ms);
+            due_ms = in_background(Box::pin(removal)).await.next_due_ms;
         }
     }
 

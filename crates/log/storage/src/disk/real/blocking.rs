@@ -7,7 +7,8 @@ use std::io;
 use std::panic;
 use std::path::PathBuf;
 
-use super::super::{DiskError, dedicated_threads};
+use super::super::DiskError;
+use super::super::caller::Caller;
 use super::device::{Device, Kind};
 
 /// Runs `work` on tokio's blocking pool once the device has a free permit. If the caller is already
@@ -19,7 +20,7 @@ pub(super) async fn run<T: Send + 'static>(
     path: PathBuf,
     work: impl FnOnce() -> Result<T, DiskError> + Send + 'static,
 ) -> Result<T, DiskError> {
-    if dedicated_threads::is_here() {
+    if Caller::current() == Caller::Dedicated {
         return work();
     }
     let turn = device.turn(Kind::Sync).await;

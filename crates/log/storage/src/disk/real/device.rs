@@ -9,10 +9,9 @@
 //! - At most [`OFF_WORKER_MAX`] operations of each [`Kind`] per device run off the workers at a
 //!   time. Further operations wait for a permit without occupying a thread. The runtime has a
 //!   limited number of blocking threads, and could not replace a worker if all of them were in use.
-//! - On a dedicated thread ([`dedicated_threads`]), every operation runs inline. The code that
-//!   spawns such threads limits their number.
-//! - Operations on dedicated threads and [`background`] operations do not affect the [`Pace`],
-//!   except for the removal of a file.
+//! - On a dedicated thread, every operation runs inline. The code that spawns such threads limits
+//!   their number.
+//! - Only the operations of requests (see [`Caller`]) can mark the device as slow.
 //! - Devices share only the [`InlineLimit`]. That limit is needed because operations that start at
 //!   the same time could block all workers before the device is detected as slow.
 
@@ -24,9 +23,11 @@ use std::sync::{Arc, Mutex, MutexGuard, OnceLock, RwLock};
 use std::time::Instant;
 
 use protocol::sync::lock;
+use tokio::runtime::Handle;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::super::{background, dedicated_threads};
+use super::super::caller::Caller;
+use super::background::BackgroundPacer;
 use super::pace::Pace;
 use super::slots::Slots;
 use super::writeback::Writeback;
@@ -46,6 +47,7 @@ pub(super) struct Device {
     /// renames and removals hold it exclusively.
     pub(super) names: RwLock<()>,
     pub(super) writeback: Arc<Writeback>,
+    pub(super) background: BackgroundPacer,
     pace: Pace,
     /// The instant from which the times passed to `pace` are measured.
     epoch: Instant,
@@ -77,7 +79,7 @@ pub(super) enum Kind {
     Sync,
     /// A query of the free space. A local file system answers this query even if its device hangs.
     Space,
-    /// Any operation of [`background`] work, whatever kind it would otherwise have.
+    /// Any operation of background work, whatever kind it would otherwise have.
     Background,
 }
 
@@ -86,6 +88,8 @@ pub(super) enum Kind {
 pub(super) struct Devices {
     met: Mutex<Met>,
     pub(super) inline: Arc<OnceLock<InlineLimit>>,
+    /// The runtime that handles requests. Background work is not paced until it is set.
+    pub(super) request_runtime: Arc<OnceLock<Handle>>,
 }
 
 #[derive(Debug, Default)]
@@ -97,9 +101,10 @@ struct Met {
 // === impl Device ===
 
 impl Device {
-    fn new(inline: Arc<OnceLock<InlineLimit>>) -> Self {
+    fn new(devices: &Devices) -> Self {
         Self {
-            inline,
+            inline: Arc::clone(&devices.inline),
+            background: BackgroundPacer::new(Arc::clone(&devices.request_runtime)),
             names: RwLock::new(()),
             writeback: Arc::default(),
             pace: Pace::new(),
@@ -110,7 +115,7 @@ impl Device {
 
     /// Runs an operation that normally does not block. It runs inline, but moves off the runtime's
     /// workers if the device is slow, the limit on inline operations is reached, or the caller is
-    /// [`background`] work.
+    /// background work.
     pub(super) async fn run<T>(&self, operation: impl FnOnce() -> T) -> T {
         self.run_sized(usize::MAX, operation).await
     }
@@ -140,10 +145,13 @@ impl Device {
         size: usize,
         operation: impl FnOnce() -> T,
     ) -> T {
-        if dedicated_threads::is_here() || background::is_here() {
+        if Caller::current() != Caller::Request {
             return Box::pin(self.leave(kind, operation)).await;
         }
         let now = self.now();
+        if size <= SMALL_BYTES_MAX && kind == Kind::Cached {
+            self.background.note_small_request(now);
+        }
         let limit = self.inline.get();
         let slot = limit.and_then(|limit| limit.slots.claim(now));
         if limit.is_some() && slot.is_none() {
@@ -168,7 +176,7 @@ impl Device {
     /// Runs a blocking operation on the current thread while another thread takes over as the
     /// runtime's worker. First waits for a permit of `kind`, except on a dedicated thread.
     pub(super) async fn leave<T>(&self, kind: Kind, operation: impl FnOnce() -> T) -> T {
-        if dedicated_threads::is_here() {
+        if Caller::current() == Caller::Dedicated {
             return operation();
         }
         let turn = self.turns(kind).acquire().await;
@@ -183,9 +191,24 @@ impl Device {
         turn.expect("the semaphore is never closed")
     }
 
+    /// Waits until background work may read or write another `size` bytes. Other work never waits.
+    /// Neither does a small operation, because its caller may hold a lock that requests need.
+    pub(super) async fn await_step(&self, size: usize) {
+        if size > SMALL_BYTES_MAX && Caller::current() == Caller::Background {
+            Box::pin(self.background.await_step(size, self.now())).await;
+        }
+    }
+
+    /// Runs an operation that holds a lock which the operations of requests may need. Those
+    /// operations leave the workers while this operation is late, but not afterward.
+    pub(super) fn exclusive<T>(&self, operation: impl FnOnce() -> T) -> T {
+        let _begun = self.pace.begin(self.now());
+        operation()
+    }
+
     /// Runs an operation on the current thread, and marks the device as slow if the operation took
     /// long and the thread blocked.
-    pub(super) fn watched<T>(&self, operation: impl FnOnce() -> T) -> T {
+    fn watched<T>(&self, operation: impl FnOnce() -> T) -> T {
         let begun = self.pace.begin(self.now());
         let has_slept = platform::watch_sleeps();
         let outcome = operation();
@@ -194,7 +217,7 @@ impl Device {
     }
 
     fn turns(&self, kind: Kind) -> &Arc<Semaphore> {
-        let kind = if background::is_here() { Kind::Background } else { kind };
+        let kind = if Caller::current() == Caller::Background { Kind::Background } else { kind };
         &self.turns[kind as usize]
     }
 
@@ -209,7 +232,7 @@ impl Devices {
     /// Returns the device with the given operating system ID (`st_dev`), and registers it if it is
     /// new.
     pub(super) fn with_id(&self, id: u64) -> Arc<Device> {
-        let new = || Arc::new(Device::new(Arc::clone(&self.inline)));
+        let new = || Arc::new(Device::new(self));
         Arc::clone(self.lock().by_id.entry(id).or_insert_with(new))
     }
 

@@ -56,6 +56,7 @@ impl DiskFile for RealFile {
     fn read_at<'a>(&'a self, buffer: &'a mut [u8], position: u64) -> DiskFuture<'a, usize> {
         Box::pin(async move {
             let device = self.live.device();
+            device.await_step(buffer.len()).await;
             let cached = device.run_sized(buffer.len(), || {
                 let descriptor = self.live.descriptor("read", false)?;
                 let cached = platform::read_cached_at(&descriptor, buffer, position);
@@ -85,6 +86,7 @@ impl DiskFile for RealFile {
 
     fn read_direct_at<'a>(&'a self, buffer: &'a mut [u8], position: u64) -> DiskFuture<'a, usize> {
         Box::pin(async move {
+            self.live.device().await_step(buffer.len()).await;
             let read = || Some(read_aligned_at(&self.live.open_direct()?, buffer, position));
             match self.live.device().leave(Kind::ColdRead, read).await {
                 Some(Ok(count)) => Ok(count),
@@ -114,7 +116,7 @@ impl DiskFile for RealFile {
 
     fn write_at<'a>(&'a self, parts: &'a [&'a [u8]], position: u64) -> DiskFuture<'a, ()> {
         let size = parts.iter().map(|part| part.len()).sum();
-        Box::pin(self.live.device().run_sized(size, move || {
+        let write = move || {
             let end = position.saturating_add(size as u64);
             let descriptor = self.writable("write", end)?;
             self.live.device().writeback.check()?;
@@ -125,7 +127,11 @@ impl DiskFile for RealFile {
             recent.on_write(number, parts, position);
             self.live.on_write(position..end);
             Ok(())
-        }))
+        };
+        Box::pin(async move {
+            self.live.device().await_step(size).await;
+            self.live.device().run_sized(size, write).await
+        })
     }
 
     fn sync(&self) -> DiskFuture<'_, ()> {

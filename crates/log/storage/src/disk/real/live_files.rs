@@ -167,7 +167,7 @@ impl LiveFiles {
     pub(super) fn remove_file(&self, home: &Device, path: &Path) -> Result<(), DiskError> {
         // Close the file's descriptors only at the end of this function. Closing can be slow, and
         // must not count toward the device's measured latency.
-        let _closed_last = home.watched(|| self.remove_name(home, path))?;
+        let _closed_last = home.exclusive(|| self.remove_name(home, path))?;
         Ok(())
     }
 

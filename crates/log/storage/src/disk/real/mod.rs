@@ -23,6 +23,7 @@
 //! Paths are not normalized. Two spellings of a path (symbolic links, `..`, relative and absolute)
 //! count as two files, and a rename under one spelling does not affect handles of the other.
 
+mod background;
 mod blocking;
 mod descriptors;
 mod device;
@@ -42,11 +43,16 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
+use tokio::runtime::Handle;
+
 use self::device::{Device, InlineLimit, Kind};
 use self::file::RealFile;
 use self::live_files::LiveFiles;
 use self::slots::Slots;
-use super::{DirectoryEntry, Disk, DiskError, DiskFile, DiskFuture, DiskLock, DiskSpace, OpenMode};
+use super::{
+    BACKGROUND_STEP_BYTES, DirectoryEntry, Disk, DiskError, DiskFile, DiskFuture, DiskLock,
+    DiskSpace, OpenMode,
+};
 
 /// A [`Disk`] that uses the operating system's file system.
 #[derive(Debug)]
@@ -73,6 +79,12 @@ impl RealDisk {
             .devices()
             .inline
             .get_or_init(|| InlineLimit { slots: Slots::new(count_max), before });
+    }
+
+    /// Slows [background work](super::in_background) down whenever tasks on `request_runtime` have
+    /// to wait for a thread or a CPU. Only the first call of this method has an effect.
+    pub fn pace_background_work(&self, request_runtime: Handle) {
+        self.files.devices().request_runtime.get_or_init(|| request_runtime);
     }
 
     /// Returns true if a disk operation is running inline on a runtime worker. Always returns false
@@ -139,9 +151,12 @@ impl Disk for RealDisk {
 
     fn remove_file<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
         let home = self.files.devices().around(path);
-        Box::pin(
-            self.blocking(home, "remove", path, |files, home, path| files.remove_file(home, path)),
-        )
+        Box::pin(async move {
+            home.await_step(BACKGROUND_STEP_BYTES).await;
+            let work =
+                |files: &LiveFiles, home: &Device, path: &Path| files.remove_file(home, path);
+            self.blocking(home, "remove", path, work).await
+        })
     }
 
     fn remove_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
@@ -149,7 +164,10 @@ impl Disk for RealDisk {
         let work = |files: &LiveFiles, home: &Device, directory: &Path| {
             files.remove_directory(home, directory)
         };
-        Box::pin(self.blocking(home, "remove", directory, work))
+        Box::pin(async move {
+            home.await_step(BACKGROUND_STEP_BYTES).await;
+            self.blocking(home, "remove", directory, work).await
+        })
     }
 
     fn sync_directory<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()> {
@@ -165,10 +183,12 @@ impl Disk for RealDisk {
             let found = device.run_as(Kind::Space, 0, || rustix::fs::statvfs(directory)).await;
             let found = found
                 .map_err(|error| DiskError::from_system("measure", directory, error.into()))?;
-            Ok(DiskSpace {
+            let space = DiskSpace {
                 total_bytes: found.f_blocks.saturating_mul(found.f_frsize),
                 usable_bytes: found.f_bavail.saturating_mul(found.f_frsize),
-            })
+            };
+            device.background.note_space(space);
+            Ok(space)
         })
     }
 

@@ -86,7 +86,8 @@ pub fn start_scrubbing(
             damage_found: Notify::new(),
             end: ended.clone(),
         };
-        tasks.spawn_boxed(in_background(Box::pin(scrubber.run(settings, controller.clone()))));
+        let scrub = in_background(Box::pin(scrubber.run(settings, controller.clone())));
+        tasks.spawn_boxed_on(scrub, &partitions.shared.parts.environment.bulk);
     }
     BackgroundTasks { end, tasks }
 }

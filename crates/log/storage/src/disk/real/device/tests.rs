@@ -106,7 +106,7 @@ fn slow_background_work_does_not_move_the_operations_of_clients_off_the_workers(
     let (operation, hanging) = hanging(Threads::OffTheWorkers);
     let own = Arc::clone(&device);
     let work = async move { own.run(operation).await };
-    let task = runtime.spawn(background::in_background(Box::pin(work)));
+    let task = runtime.spawn(crate::disk::in_background(Box::pin(work)));
     hanging.begun.recv().unwrap();
     assert!(!device.pace.is_suspected(device.now() + 2 * LATE_NANOSECONDS));
     assert_eq!(device.turns(Kind::Cached).available_permits(), OFF_WORKER_MAX);
