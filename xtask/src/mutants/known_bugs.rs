@@ -196,6 +196,8 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
         "A deleted ACL still applies.").not_simulated(),
     bug("all_are_allowed_until_acls_are_loaded", "KIP-801", AUTHORIZER,
         "A starting node allows every request.").not_simulated(),
+    bug("connections_keep_revoked_grants", "KIP-801", AUTHORIZER,
+        "An open connection keeps producing after its ACL was deleted.").not_simulated(),
     bug("controller_listeners_count_as_the_node_itself", "KIP-919", ACL_NODES,
         "A client on a controller listener bypasses the authorizer.").not_simulated(),
     bug("produce_skips_the_transactional_id", "CVE-2018-17196", PRODUCE,

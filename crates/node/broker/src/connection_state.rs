@@ -7,10 +7,12 @@ use net::request_context::ConnectionContext;
 use protocol::sync::lock;
 use tokio::time::Instant;
 
+use context::authorization::Grants;
 use coordination::shares::SessionGuard;
 
 #[derive(Default)]
 pub(crate) struct ConnectionState {
+    pub(crate) grants: Grants,
     /// The last time at which this broker, being cut off from the cluster, told the client to look
     /// for another leader.
     pub(crate) redirected_at: Option<Instant>,

@@ -3,6 +3,7 @@
 //! quorum.
 
 use crate::client_telemetry::ClientTelemetry;
+use crate::connection_state::ConnectionState;
 use crate::listener_security::NodeSecurity;
 use config::ServedVersions;
 use context::authorization::{Authorizer, Operation, Resource};
@@ -57,6 +58,21 @@ impl NodeContext {
         resource: Resource<'_>,
     ) -> bool {
         self.authorizer.authorize(context.into(), operation, resource)
+    }
+
+    /// Authorizes like [`Self::authorize`], for a request that a connection keeps repeating. The
+    /// connection remembers a permission until the ACLs change.
+    pub(crate) fn authorize_repeated(
+        &self,
+        context: &RequestContext,
+        operation: Operation,
+        resource: Resource<'_>,
+    ) -> bool {
+        if !self.authorizer.is_enabled() {
+            return true;
+        }
+        let grants = &mut ConnectionState::of(&context.connection).grants;
+        self.authorizer.authorize_with(grants, context.into(), operation, resource)
     }
 
     /// Authorizes like [`Self::authorize`], but without an audit log entry. Use this function to

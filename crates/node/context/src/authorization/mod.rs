@@ -13,6 +13,7 @@
 
 mod audit;
 mod filter;
+mod grants;
 #[cfg(test)]
 mod tests;
 
@@ -20,6 +21,7 @@ pub use audit::AUDIT_LOGGER;
 pub(crate) use audit::logs_changes;
 pub use audit::{Change, ChangeKind};
 pub use filter::decode_filter;
+pub use grants::Grants;
 pub use security::acl::{Operation, Resource, ResourceType};
 
 use crate::metadata_log::CommittedAcls;

@@ -94,3 +94,21 @@ async fn a_flood_of_denials_is_limited_and_hides_no_other_principal() {
     assert_eq!(denials.len(), 1024 + 2);
     assert!(denials.last().unwrap().contains("User:alice"));
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_grant_covers_only_its_operation_and_resource_and_ends_with_its_acl() {
+    let (rights, alice, mut grants) =
+        (Rights::default(), Principal::user("alice"), Grants::default());
+    let mut may = |operation, resource| {
+        rights.authorizer.authorize_with(&mut grants, sender(&alice), operation, resource)
+    };
+    rights.set([allow(Operation::Write, Resource::Topic("t"))]);
+    for _ in 0..2 {
+        assert!(may(Operation::Write, Resource::Topic("t")));
+        assert!(!may(Operation::Read, Resource::Topic("t")));
+        assert!(!may(Operation::Write, Resource::Topic("u")));
+        assert!(!may(Operation::Write, Resource::TransactionalId("t")));
+    }
+    rights.set([]);
+    assert!(!may(Operation::Write, Resource::Topic("t")));
+}

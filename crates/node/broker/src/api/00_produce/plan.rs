@@ -266,7 +266,7 @@ impl Planner<'_> {
     }
 
     fn authorize(&self, operation: Operation, resource: Resource<'_>) -> bool {
-        self.broker.authorize(&self.call.context, operation, resource)
+        self.broker.authorize_repeated(&self.call.context, operation, resource)
     }
 }
 
