@@ -61,6 +61,7 @@ pub use partition::offsets::{FoundOffset, OffsetLookup, OffsetQuery};
 pub use partition::produce_window::Room;
 pub use partition::read::{Found, PartitionRead, ReadLimits};
 pub(crate) use partition::shared::IsrProposal;
+pub use partition::shared::mailbox::Few;
 pub(crate) use partition::shared::mailbox::Mailbox;
 pub use partition::shared::{PartitionParts, PartitionSettings};
 pub use partition::tiering::{

@@ -72,6 +72,7 @@ use crate::broker::Broker;
 use config::ReplicaSelector;
 use nearest::ReaderPlace;
 use net::server::Handled;
+use partitions::Few;
 use protocol::ErrorCode;
 use reading::{Fetch, Visit};
 use request::{Asked, Reader};
@@ -121,7 +122,7 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         Ok(session) => session,
         Err(error) => return response::session_refusal(&call, error),
     };
-    let mut targets = Vec::with_capacity(session.partitions().len());
+    let mut targets = Few::with_capacity(session.partitions().len());
     add_targets(&broker, &call.context, access, &mut session, &mut targets);
     if !asked.has_known_isolation && (session.has_parked() || targets.iter().any(Target::exists)) {
         return response::error_response(&call, ErrorCode::UNKNOWN_SERVER_ERROR);

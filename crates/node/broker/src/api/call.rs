@@ -2,11 +2,11 @@
 
 use crate::api::ListenerKind;
 use context::quotas::throttle_time_ms;
+use futures_util::TryFutureExt;
 use net::framing::Frame;
 use net::request_context::RequestContext;
 use net::server::{Answer, Handled, Outcome, Reply, ReplyError, Request};
 use protocol::wire::{DecodeError, Message, Reader};
-use std::future::poll_fn;
 use std::time::Duration;
 use thiserror::Error;
 
@@ -107,10 +107,6 @@ pub(crate) fn answer<'m>(
 pub(crate) fn later(
     answer: impl Future<Output = Result<Answer, Unanswerable>> + Send + 'static,
 ) -> Handled {
-    // Poll the boxed future directly. An async block around the future would store the future twice
-    // and copy it.
-    let mut answer = Box::pin(answer);
-    Handled::Later(Box::pin(poll_fn(move |context| {
-        answer.as_mut().poll(context).map(|answer| answer.unwrap_or_else(|it| it.close()))
-    })))
+    // An async block around the future would store the future twice and copy it.
+    Handled::Later(Box::pin(answer.unwrap_or_else(|error| error.close())))
 }

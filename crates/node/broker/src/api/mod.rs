@@ -181,6 +181,7 @@ mod write_txn_markers;
 use crate::broker::Broker;
 use crate::node_context::{ControllerNode, NodeContext};
 use config::ServedVersions;
+use futures_util::TryFutureExt;
 use net::BoxFuture;
 use net::frame_budget::FrameBudget;
 use net::server::Handled;
@@ -200,7 +201,7 @@ pub(crate) use service::NodeService;
 
 /// The future that a handler returns. It yields a response, a deferred response, or an error that
 /// closes the connection.
-pub(crate) type HandlerFuture = BoxFuture<'static, Result<Handled, Unanswerable>>;
+pub(crate) type HandlerFuture = BoxFuture<'static, Handled>;
 
 /// A function that handles the requests of one API, on broker listeners or on controller listeners.
 pub(crate) type Handler<S> = fn(Arc<S>, Call) -> HandlerFuture;
@@ -244,13 +245,24 @@ pub(crate) enum ListenerKind {
     Controller,
 }
 
+/// Boxes a handler's future. If the handler fails, the future closes the connection.
+pub(crate) fn boxed(
+    handled: impl Future<Output = Result<Handled, Unanswerable>> + Send + 'static,
+) -> HandlerFuture {
+    Box::pin(handled.unwrap_or_else(close))
+}
+
+fn close(error: Unanswerable) -> Handled {
+    Handled::Done(error.close())
+}
+
 /// Wraps an async handler function as a table entry, which returns a boxed future.
 macro_rules! handler {
     ($api:ident) => {
         handler!($api::handle)
     };
     ($handler:path) => {
-        |server, call| Box::pin($handler(server, call))
+        |server, call| boxed($handler(server, call))
     };
 }
 
@@ -261,7 +273,7 @@ macro_rules! shared {
         shared!($api::handle)
     };
     ($handler:path) => {
-        |server, call| Box::pin($handler(Arc::clone(&server.node), call))
+        |server, call| boxed($handler(Arc::clone(&server.node), call))
     };
 }
 

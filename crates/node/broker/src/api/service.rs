@@ -62,17 +62,11 @@ impl<S: Served> Service for NodeService<S> {
         let is_measured = quotas.is_some_and(|quotas| quotas.measures_requests());
         let context = is_measured.then(|| request.context.clone());
         let handled = handler(Arc::clone(&self.server), Call::new(request, S::LISTENER, throttle));
+        let Some(context) = context else { return handled };
         Box::pin(async move {
-            let handled = match context {
-                None => handled.await,
-                Some(context) => {
-                    let (handled, time) = Timed::new(handled).await;
-                    let usage = Usage::Handling(time);
-                    self.server.quotas.throttle(&context, usage);
-                    handled
-                }
-            };
-            handled.unwrap_or_else(|unanswerable| Handled::Done(unanswerable.close()))
+            let (handled, time) = Timed::new(handled).await;
+            self.server.quotas.throttle(&context, Usage::Handling(time));
+            handled
         })
     }
 }

@@ -1,6 +1,6 @@
 //! A transaction coordinator that answers as a test says, and batches of transactions.
 
-use crate::api::{Call, Handler, HandlerFuture, ListenerKind, Served};
+use crate::api::{Call, Handler, HandlerFuture, ListenerKind, Served, boxed};
 use crate::node_context::NodeContext;
 use crate::testing::listener::Listener;
 use crate::testing::node::{Node, batch_from};
@@ -115,11 +115,11 @@ fn tell_versions(_: Arc<ScriptedCoordinator>, call: Call) -> HandlerFuture {
         api_keys: [ApiKey::AddPartitionsToTxn, ApiKey::WriteTxnMarkers].map(version).into(),
         ..ApiVersionsResponse::default()
     };
-    Box::pin(async move { call.answer(&response) })
+    boxed(async move { call.answer(&response) })
 }
 
 fn add_partitions(coordinator: Arc<ScriptedCoordinator>, call: Call) -> HandlerFuture {
-    Box::pin(async move {
+    boxed(async move {
         let request: AddPartitionsToTxnRequest<'_> = call.decode()?;
         let error = coordinator.errors.lock().unwrap().pop_front();
         let partition_error_code = error.unwrap_or(ErrorCode::NONE);
@@ -159,7 +159,7 @@ fn add_partitions(coordinator: Arc<ScriptedCoordinator>, call: Call) -> HandlerF
 
 /// Records the client id, and responds with the next error; without one, with no result at all.
 fn write_markers(coordinator: Arc<ScriptedCoordinator>, call: Call) -> HandlerFuture {
-    Box::pin(async move {
+    boxed(async move {
         let client_id = call.context.client_id.as_deref().unwrap_or_default();
         coordinator.asked.lock().unwrap().push(client_id.to_owned());
         let mut is_holding = coordinator.is_holding.subscribe();

@@ -3,6 +3,7 @@
 use super::partition::{AnsweredPartition, CachedPartition, RequestedPartition};
 use super::session::{Session, SessionState};
 use super::{FetchSessions, INITIAL_EPOCH, NO_SESSION, Park, Replica, next_epoch};
+use crate::Few;
 use protocol::ErrorCode;
 use protocol::ids::Offset;
 use std::future::pending;
@@ -16,7 +17,7 @@ pub struct FetchContext {
     partitions: Vec<RequestedPartition>,
     /// The high watermark that the client was last sent for each partition, or -1 if it must be
     /// sent again. The list is empty unless the fetch is incremental.
-    told_high_watermarks: Vec<Offset>,
+    told_high_watermarks: Few<Offset>,
     /// True if the session also has parked (idle) partitions, which this fetch does not read.
     has_parked: bool,
     kind: Kind,
@@ -47,15 +48,15 @@ pub struct SessionAnswer {
     pub session_id: i32,
     /// The positions in [`FetchContext::partitions`] of the partitions to include in the response,
     /// in ascending order.
-    pub told: Vec<usize>,
+    pub told: Few<usize>,
 }
 
 impl FetchContext {
-    pub(super) const fn sessionless(partitions: Vec<RequestedPartition>) -> Self {
+    pub(super) fn sessionless(partitions: Vec<RequestedPartition>) -> Self {
         Self::new(partitions, Kind::Sessionless)
     }
 
-    pub(super) const fn full(
+    pub(super) fn full(
         partitions: Vec<RequestedPartition>,
         replica: Option<Replica>,
         uses_topic_ids: bool,
@@ -64,16 +65,21 @@ impl FetchContext {
     }
 
     /// Creates the context of an incremental fetch, which reads the session's active partitions.
-    /// `state` is the session's locked state.
-    pub(super) fn incremental(session: &Arc<Session>, state: &SessionState) -> Self {
+    /// `state` is the session's locked state. The list of partitions reuses the memory of `buffer`.
+    pub(super) fn incremental(
+        session: &Arc<Session>,
+        state: &SessionState,
+        mut buffer: Vec<RequestedPartition>,
+    ) -> Self {
+        buffer.clear();
         let kind = Kind::Incremental { session: Arc::clone(session), epoch: state.epoch };
-        let mut context = Self::new(Vec::new(), kind);
+        let mut context = Self::new(buffer, kind);
         context.add(state, state.active());
         context
     }
 
-    const fn new(partitions: Vec<RequestedPartition>, kind: Kind) -> Self {
-        Self { partitions, told_high_watermarks: Vec::new(), has_parked: false, kind }
+    fn new(partitions: Vec<RequestedPartition>, kind: Kind) -> Self {
+        Self { partitions, told_high_watermarks: Few::new(), has_parked: false, kind }
     }
 
     /// Extends this fetch with the parked partitions that have changed. A parked partition is one
@@ -146,7 +152,7 @@ impl FetchContext {
                 match state.finish(*epoch, &self.partitions, answered, &session.listener, park) {
                     Ok(told) => SessionAnswer::of(session.id, told),
                     Err(error_code) => {
-                        SessionAnswer { error_code, ..SessionAnswer::of(session.id, Vec::new()) }
+                        SessionAnswer { error_code, ..SessionAnswer::of(session.id, Few::new()) }
                     }
                 }
             }
@@ -157,7 +163,7 @@ impl FetchContext {
     /// partitions, and the session records no results.
     pub fn throttled(&self) -> SessionAnswer {
         let Kind::Incremental { session, epoch } = &self.kind else {
-            return SessionAnswer::of(NO_SESSION, Vec::new());
+            return SessionAnswer::of(NO_SESSION, Few::new());
         };
         let is_current = session.lock().epoch == *epoch;
         SessionAnswer {
@@ -166,7 +172,7 @@ impl FetchContext {
             } else {
                 ErrorCode::INVALID_FETCH_SESSION_EPOCH
             },
-            ..SessionAnswer::of(session.id, Vec::new())
+            ..SessionAnswer::of(session.id, Few::new())
         }
     }
 
@@ -190,7 +196,7 @@ impl FetchContext {
 }
 
 impl SessionAnswer {
-    const fn of(session_id: i32, told: Vec<usize>) -> Self {
+    const fn of(session_id: i32, told: Few<usize>) -> Self {
         Self { error_code: ErrorCode::NONE, session_id, told }
     }
 }

@@ -163,7 +163,7 @@ impl FetchSessions {
             return Ok(FetchContext::sessionless(without_duplicates(request.partitions)));
         }
         state.epoch = next_epoch(state.epoch);
-        let context = FetchContext::incremental(&session, &state);
+        let context = FetchContext::incremental(&session, &state, request.partitions);
         drop(state);
         if self.cache.read().needs_touch(session.id, partition_count, now_ms) {
             self.lock().touch(session.id, partition_count, now_ms);

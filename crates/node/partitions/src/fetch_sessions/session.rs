@@ -13,7 +13,7 @@
 
 use super::partition::{AnsweredPartition, CachedPartition, PartitionKey, RequestedPartition};
 use super::{MayRead, Park, Replica};
-use crate::RecordsListener;
+use crate::{Few, RecordsListener};
 use protocol::ids::Offset;
 use protocol::sync::lock;
 use protocol::{ErrorCode, mutant};
@@ -97,8 +97,7 @@ impl SessionState {
     pub(super) fn set_sender(&mut self, replica: Option<Replica>) {
         if self.replica != replica {
             self.replica = replica;
-            let turns: Vec<usize> = self.partitions.keys().copied().collect();
-            self.unpark(turns);
+            self.unpark(self.partitions.keys().copied().collect());
         }
     }
 
@@ -109,7 +108,7 @@ impl SessionState {
         if mem::replace(&mut self.acl_version, acl_version) == acl_version {
             return;
         }
-        let (mut checked, mut denied) = (None, Vec::new());
+        let (mut checked, mut denied) = (None, Few::new());
         for (PartitionKey { topic, .. }, turn) in &self.turns {
             checked = checked.filter(|(last, _)| *last == topic);
             if !checked.get_or_insert_with(|| (topic, may_read(topic))).1 {
@@ -140,7 +139,7 @@ impl SessionState {
 
     /// Activates the parked partitions among the sequence numbers in `turns`, so that fetches read
     /// these partitions again. Returns the numbers of the activated partitions, in ascending order.
-    pub(super) fn unpark(&mut self, mut turns: Vec<usize>) -> Vec<usize> {
+    pub(super) fn unpark(&mut self, mut turns: Few<usize>) -> Few<usize> {
         turns.retain(|turn| {
             self.partitions.get_mut(turn).is_some_and(|partition| partition.parked.take().is_some())
         });
@@ -167,11 +166,11 @@ impl SessionState {
         answered: &[AnsweredPartition],
         listener: &Arc<RecordsListener>,
         park: Park<'_>,
-    ) -> Result<Vec<usize>, ErrorCode> {
+    ) -> Result<Few<usize>, ErrorCode> {
         if self.epoch != epoch {
             return Err(ErrorCode::INVALID_FETCH_SESSION_EPOCH);
         }
-        let mut told = Vec::new();
+        let mut told = Few::new();
         for (place, (requested, answered)) in partitions.iter().zip(answered).enumerate() {
             let Some(&turn) = self.turns.get(&requested.key) else {
                 continue;
@@ -183,8 +182,10 @@ impl SessionState {
                 told.push(place);
             }
             if answered.has_records {
-                let partition = self.take(&requested.key).expect("the partition has a turn");
-                self.push(partition);
+                if turn + 1 < self.next_turn {
+                    let partition = self.take(&requested.key).expect("the partition has a turn");
+                    self.push(partition);
+                }
             } else if answered.is_taken() {
                 partition.parked = park(place, listener, turn);
                 if partition.parked.is_some() {

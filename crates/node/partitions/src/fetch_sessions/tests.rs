@@ -91,7 +91,7 @@ fn a_session_tells_only_of_what_has_changed() {
     let sessions = sessions(10);
     let context = sessions.begin(named(0, 0, &[0, 1, 2]), 0, &|_| true).unwrap();
     let first = context.finish(&sessions, &[CAUGHT_UP; 3], NEVER_IDLE, 0);
-    assert_eq!(first.told, [0, 1, 2]);
+    assert_eq!(first.told[..], [0, 1, 2]);
     assert!(first.session_id > 0);
     let id = first.session_id;
     assert_eq!(fetch_next(&sessions, id, 1, &[CAUGHT_UP; 3]), [0; 0]);
@@ -136,7 +136,7 @@ fn a_request_adds_changes_and_forgets_partitions() {
     assert_eq!(indexes(&context), [1, 2]);
     assert_eq!(context.partitions()[0].request.fetch_offset, Offset(9));
     let answer = context.finish(&sessions, &[CAUGHT_UP, CAUGHT_UP], NEVER_IDLE, 0);
-    assert_eq!(answer.told, [1], "only the new one says anything new");
+    assert_eq!(answer.told[..], [1], "only the new one says anything new");
     assert_eq!(sessions.counts().partitions, 2);
 }
 
@@ -210,7 +210,7 @@ fn a_full_request_ends_the_session_it_names_and_wants_another_or_none() {
     assert_eq!(sessions.counts().sessions, 1);
     let context = sessions.begin(named(second, -1, &[0]), 0, &|_| true).unwrap();
     let last = context.finish(&sessions, &[CAUGHT_UP], NEVER_IDLE, 0);
-    assert_eq!((last.session_id, last.told), (0, vec![0]));
+    assert_eq!((last.session_id, last.told.to_vec()), (0, vec![0]));
     assert_eq!(sessions.counts().sessions, 0);
 }
 
@@ -224,7 +224,7 @@ fn an_answer_is_void_when_another_request_of_the_session_came_in_between() {
     let void = ErrorCode::INVALID_FETCH_SESSION_EPOCH;
     assert_eq!(slow.throttled().error_code, void);
     let answer = slow.finish(&sessions, &[RECORDS], NEVER_IDLE, 0);
-    assert_eq!((answer.error_code, answer.told), (void, vec![]));
+    assert_eq!((answer.error_code, answer.told.to_vec()), (void, vec![]));
 }
 
 #[test]
@@ -331,5 +331,5 @@ fn a_partition_is_told_again_in_another_leader_epoch() {
     let request = SessionRequest { partitions: vec![asked], ..named(id, 2, &[]) };
     let context = sessions.begin(request, 0, &|_| true).unwrap();
     let answer = context.finish(&sessions, &[CAUGHT_UP; 2], NEVER_IDLE, 0);
-    assert_eq!(answer.told, [1], "the answer before may have been dropped with its epoch");
+    assert_eq!(answer.told[..], [1], "the answer before may have been dropped with its epoch");
 }

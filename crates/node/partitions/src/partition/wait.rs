@@ -12,7 +12,7 @@ use replica::{ClientRead, FollowerFetch, Isolation, ReadBounds, WaiterId, Waitin
 
 use super::LocalPartition;
 use super::local_partition::{State, Waiter};
-use crate::partition::shared::mailbox::Mailbox;
+use crate::partition::shared::mailbox::{Few, Mailbox};
 
 /// A listener that collects the changed partitions of one fetch or fetch session. Each partition is
 /// identified by its *place*, its index within the fetch or session.
@@ -44,7 +44,7 @@ pub enum PartitionFetch {
 impl RecordsListener {
     /// Waits until at least one partition has changed, and returns the indexes of the changed
     /// partitions.
-    pub async fn moved(&self) -> Vec<usize> {
+    pub async fn moved(&self) -> Few<usize> {
         self.moved.next().await
     }
 
@@ -56,7 +56,7 @@ impl RecordsListener {
 
     /// Returns the indexes of the partitions that have changed since the last call, without
     /// waiting.
-    pub fn take_moved(&self) -> Vec<usize> {
+    pub fn take_moved(&self) -> Few<usize> {
         self.moved.take()
     }
 

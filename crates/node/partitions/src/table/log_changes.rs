@@ -202,7 +202,7 @@ impl LogChanges {
 
     /// Removes and returns the results of the log changes that have completed since the last call.
     pub(super) fn take_results(&self) -> Vec<Change> {
-        self.made.take()
+        self.made.take().into_vec()
     }
 
     pub(super) fn has_results(&self) -> bool {

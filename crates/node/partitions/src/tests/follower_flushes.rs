@@ -74,7 +74,7 @@ async fn a_new_flush_messages_defers_the_next_fetch_until_the_log_is_flushed() {
     node.partitions.followed().take();
     assert_eq!(reported_and_synced(&node), (None, 0));
     let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
-    assert_eq!(node.partitions.followed().next().await, [id(0)]);
+    assert_eq!(node.partitions.followed().next().await[..], [id(0)]);
     assert_eq!(reported_and_synced(&node), (Some(1), 1));
     upkeep.end().await;
 }
@@ -105,7 +105,7 @@ async fn a_partition_that_its_fetcher_dropped_during_a_slow_flush_is_fetched_aga
         node.disk.resume();
     };
     tokio::join!(replicate(&node), meanwhile);
-    assert_eq!(node.partitions.followed().take(), [id(0)]);
+    assert_eq!(node.partitions.followed().take()[..], [id(0)]);
     assert_eq!(reported_and_synced(&node), (Some(2), 2));
 }
 

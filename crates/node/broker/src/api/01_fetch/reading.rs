@@ -10,7 +10,7 @@ use super::targets::{Access, Target};
 use crate::broker::Broker;
 use net::request_context::RequestContext;
 use partitions::fetch_sessions::{FetchContext, PartitionRequest};
-use partitions::{LocalPartition, PartitionFetch, ReadLimits};
+use partitions::{Few, LocalPartition, PartitionFetch, ReadLimits};
 use protocol::ids::{BrokerId, LeaderEpoch, Offset};
 use protocol::records::legacy::MessageFormat;
 use replica::{ClientRead, FollowerFetch};
@@ -24,7 +24,7 @@ pub(super) struct Fetch {
     pub(super) throttle: Duration,
     pub(super) session: FetchContext,
     /// The local replica or the error for each partition of `session`, in the same order.
-    pub(super) targets: Vec<Target>,
+    pub(super) targets: Few<Target>,
     pub(super) reader: Reader,
     pub(super) access: Access,
     /// True if the consumer's Fetch version allows it to read from a follower (KIP-392).

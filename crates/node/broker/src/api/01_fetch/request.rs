@@ -118,8 +118,9 @@ fn reader_of(request: &FetchRequest<'_>, version: i16) -> Reader {
 
 fn partitions_of(request: &FetchRequest<'_>, version: i16) -> Vec<RequestedPartition> {
     let topics = request.topics.iter();
-    let count = topics.clone().map(|topic| topic.partitions.len()).sum();
-    let mut partitions = Vec::with_capacity(count);
+    let count: usize = topics.clone().map(|topic| topic.partitions.len()).sum();
+    // Leave room for the partition that wakes a waiting fetch.
+    let mut partitions = Vec::with_capacity(count + 1);
     for topic in topics {
         let key = topic_key(&topic.topic, topic.topic_id, version);
         let asked = topic.partitions.iter();

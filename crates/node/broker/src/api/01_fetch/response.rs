@@ -9,6 +9,7 @@ use crate::api::{Call, Unanswerable};
 use context::quotas::{Usage, throttle_time_ms};
 use net::file_slice::FileSlice;
 use net::server::{Answer, Fetcher, Handled, Outcome, Reply};
+use partitions::Few;
 use partitions::fetch_sessions::{AnsweredPartition, PartitionKey, SessionAnswer, TopicKey};
 use protocol::generated::fetch_request::FetchPartition;
 use protocol::generated::fetch_response::{
@@ -133,7 +134,7 @@ impl Fetch {
             return self.session.throttled();
         }
         let now_ms = self.broker.environment.clock.monotonic_ms();
-        let answered: Vec<_> = round.parts.iter().map(AnsweredPartition::from).collect();
+        let answered: Few<_> = round.parts.iter().map(AnsweredPartition::from).collect();
         let park = |place, listener: &_, turn| self.park(round, place, listener, turn);
         self.session.finish(&self.broker.fetch_sessions, &answered, &park, now_ms)
     }

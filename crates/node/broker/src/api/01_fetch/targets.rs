@@ -5,8 +5,8 @@ use crate::broker::Broker;
 use context::authorization::{Operation, Resource};
 use metadata::image::{MetadataImage, TopicImage};
 use net::request_context::RequestContext;
-use partitions::LocalPartition;
 use partitions::fetch_sessions::{FetchContext, RequestedPartition, TopicKey};
+use partitions::{Few, LocalPartition};
 use protocol::ErrorCode;
 use std::sync::Arc;
 use storage::directories::TopicIdPartition;
@@ -47,7 +47,7 @@ impl Access {
     pub(super) fn of(broker: &Broker, context: &RequestContext, is_replica: bool) -> Self {
         if !is_replica {
             Self::ByTopic
-        } else if broker.authorize(context, Operation::ClusterAction, Resource::Cluster) {
+        } else if broker.authorize_repeated(context, Operation::ClusterAction, Resource::Cluster) {
             Self::All
         } else {
             Self::Denied
@@ -96,7 +96,7 @@ pub(super) fn add_targets(
     context: &RequestContext,
     access: Access,
     session: &mut FetchContext,
-    targets: &mut Vec<Target>,
+    targets: &mut Few<Target>,
 ) {
     let count = session.partitions().len();
     if access == Access::Denied {
@@ -170,6 +170,7 @@ impl<'a> Resolver<'a> {
 
     fn may_read(&self, name: &str) -> bool {
         let topic = Resource::Topic(name);
-        self.access == Access::All || self.broker.authorize(self.context, Operation::Read, topic)
+        self.access == Access::All
+            || self.broker.authorize_repeated(self.context, Operation::Read, topic)
     }
 }

@@ -7,7 +7,7 @@
 use super::reading::Fetch;
 use super::request::Reader;
 use super::round::{Part, Round};
-use partitions::LocalPartition;
+use partitions::{Few, LocalPartition};
 use protocol::ids::BrokerId;
 use std::future::pending;
 
@@ -49,7 +49,7 @@ impl Fetch {
 
     /// Waits until the replication quota is no longer exceeded, and returns the indexes of the
     /// partitions whose records were withheld. Never completes if no records were withheld.
-    pub(super) async fn released(&self, round: &Round) -> Vec<usize> {
+    pub(super) async fn released(&self, round: &Round) -> Few<usize> {
         if round.held_back_count == 0 {
             return pending().await;
         }

@@ -7,7 +7,7 @@
 use super::reading::{Fetch, Visit};
 use super::round::{Part, Round};
 use super::targets::{Target, add_targets};
-use partitions::{RecordsListener, RecordsWait};
+use partitions::{Few, RecordsListener, RecordsWait};
 use replica::Isolation;
 use std::sync::Arc;
 
@@ -40,10 +40,10 @@ impl Fetch {
         };
         let mut expired = std::pin::pin!(expired);
         let listener = Arc::new(RecordsListener::default());
-        let mut waits = Vec::new();
-        let mut unwatched: Vec<usize> = (0..self.targets.len()).collect();
+        let mut waits = Few::new();
+        let mut unwatched: Few<usize> = (0..self.targets.len()).collect();
         while !self.is_enough(&round) {
-            let mut moved = Vec::new();
+            let mut moved = Few::new();
             waits.resize_with(self.targets.len(), || None);
             for place in unwatched {
                 match self.listen(place, &round.parts[place], &listener) {

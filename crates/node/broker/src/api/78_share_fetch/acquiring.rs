@@ -96,7 +96,7 @@ impl ShareFetch {
             }
             places = tokio::select! {
                 biased;
-                moved = self.watchlist.listener.moved() => self.watchlist.in_turn(moved),
+                moved = self.watchlist.listener.moved() => self.watchlist.in_turn(moved.into_vec()),
                 () = self.broker.environment.timers.sleep(left) => {
                     places.clear();
                     continue;

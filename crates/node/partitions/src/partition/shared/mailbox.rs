@@ -3,12 +3,16 @@
 use std::sync::Mutex;
 
 use protocol::sync::lock;
+use smallvec::SmallVec;
 use tokio::sync::Notify;
+
+/// A list that needs no allocation for the one or two partitions that a small fetch touches.
+pub type Few<T> = SmallVec<[T; 2]>;
 
 /// An unbounded queue with a single reader task, which takes all queued items at once.
 #[derive(Debug)]
 pub struct Mailbox<T> {
-    items: Mutex<Vec<T>>,
+    items: Mutex<Few<T>>,
     arrived: Notify,
 }
 
@@ -19,7 +23,7 @@ impl<T> Mailbox<T> {
     }
 
     /// Removes and returns all queued items, without waiting.
-    pub fn take(&self) -> Vec<T> {
+    pub fn take(&self) -> Few<T> {
         std::mem::take(&mut *lock(&self.items))
     }
 
@@ -35,7 +39,7 @@ impl<T> Mailbox<T> {
     }
 
     /// Waits until the queue is not empty, and then removes and returns all queued items.
-    pub async fn next(&self) -> Vec<T> {
+    pub async fn next(&self) -> Few<T> {
         self.filled().await;
         self.take()
     }
@@ -43,6 +47,6 @@ impl<T> Mailbox<T> {
 
 impl<T> Default for Mailbox<T> {
     fn default() -> Self {
-        Self { items: Mutex::new(Vec::new()), arrived: Notify::new() }
+        Self { items: Mutex::new(Few::new()), arrived: Notify::new() }
     }
 }
