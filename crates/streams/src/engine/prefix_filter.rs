@@ -35,7 +35,7 @@ impl Prefix {
             .then(|| Self::of_key(first, suffix_len))
     }
 
-    fn of_key(key: &[u8], suffix_len: u8) -> Self {
+    pub(super) fn of_key(key: &[u8], suffix_len: u8) -> Self {
         let prefix = &key[..key.len().saturating_sub(suffix_len.into())];
         Self { hash: FixedState::default().hash_one(prefix), suffix_len }
     }
@@ -62,6 +62,10 @@ impl PrefixFilter {
 
     pub(super) fn is_full(&self) -> bool {
         self.key_count >= self.words.len() * KEYS_PER_WORD
+    }
+
+    pub(super) fn size_bytes(&self) -> usize {
+        size_of_val(&*self.words)
     }
 
     pub(super) fn may_have(&self, prefix: Prefix) -> bool {

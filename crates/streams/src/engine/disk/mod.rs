@@ -15,6 +15,7 @@ mod catalog;
 mod prefetch;
 mod recent;
 mod rows;
+mod run_filters;
 mod schedule;
 mod store;
 mod stores;

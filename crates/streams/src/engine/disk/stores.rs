@@ -223,7 +223,7 @@ impl Stores {
         let dead_ranges = catalog.dead_ranges();
         // Includes the stores that had their first commit meanwhile.
         catalog.next_id = self.next_id.load(Ordering::SeqCst);
-        let mut run = self.tree.new_run()?;
+        let mut run = self.tree.new_run(buffers.values().map(|(.., buffer)| buffer.len()).sum())?;
         run.put(catalog::KEY, Some(&catalog.encode()))?;
         for (_, header, buffer) in buffers.values() {
             write_rows(&self.tree, &mut run, header, buffer)?;

@@ -6,6 +6,7 @@
 //!
 //! The memtable, snapshots and key-value separation of `lsm-tree` are not used.
 
+use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::{self, File};
 use std::io;
@@ -19,15 +20,19 @@ use lsm_tree::compaction::{
     CompactionFilter, Factory, ItemAccessor, Leveled, MoveDown, PullDown, Verdict,
 };
 use lsm_tree::config::{CompressionPolicy, PinningPolicy};
+use lsm_tree::table::filter::standard_bloom::Builder as BloomBuilder;
 use lsm_tree::{
     AbstractTree, AnyIngestion, AnyTree, Cache, CompressionType, Config, DescriptorTable, Guard,
     KvPair, SeqNo, SequenceNumberCounter, Slice,
 };
 use protocol::sync::lock;
 
+use super::run_filters::RunFilters;
 use super::schedule::{
     LEVEL_RATIO, MERGED_RUNS_MAX, TABLE_BYTES_MIN, first_level, should_compact_all,
 };
+use crate::engine::Prefix;
+use crate::engine::prefix_filter::PrefixFilter;
 use crate::error::{Error, ErrorKind, Result, catch_panic};
 
 /// Without this file, `lsm-tree` would create a tree over the existing files.
@@ -43,12 +48,16 @@ pub(super) struct Tree {
     tree: AnyTree,
     path: PathBuf,
     sweepers: Arc<Sweepers>,
+    filters: Mutex<Arc<RunFilters>>,
+    filter_bytes_max: usize,
 }
 
 /// A run that is being written.
 pub(super) struct Run<'a> {
     ingestion: AnyIngestion<'a>,
     tree: &'a Tree,
+    filter: PrefixFilter,
+    row_count: u64,
 }
 
 /// Drops dead rows during a compaction, so that they need no tombstones.
@@ -82,15 +91,29 @@ impl Tree {
             .map_err(|panic| damaged(path, panic))?
             .map_err(|error| failure(path, error))?;
         sequence.set(tree.get_highest_persisted_seqno().unwrap_or(0) + 1);
-        Ok(Self { tree, path: path.to_owned(), sweepers })
+        let (filters, filter_bytes_max) = (Mutex::default(), cache_bytes as usize / 4);
+        Ok(Self { tree, path: path.to_owned(), sweepers, filters, filter_bytes_max })
     }
 
-    pub(super) fn new_run(&self) -> Result<Run<'_>> {
-        Ok(Run { ingestion: self.check(self.tree.ingestion())?, tree: self })
+    /// Begins a run of about `row_count` rows. Only one run may be written at a time.
+    pub(super) fn new_run(&self, row_count: usize) -> Result<Run<'_>> {
+        let filter = PrefixFilter::new(std::iter::empty(), 0, row_count);
+        Ok(Run { ingestion: self.check(self.tree.ingestion())?, tree: self, filter, row_count: 0 })
     }
 
+    /// Returns the row from the newest table that has the key.
     pub(super) fn get(&self, key: &[u8]) -> Result<Option<Slice>> {
-        self.check(self.tree.get(key, LATEST))
+        let (version, filters) = (self.tree.current_version(), Arc::clone(&lock(&self.filters)));
+        let (prefix, hash) = (Prefix::of_key(key, 0), BloomBuilder::get_hash(key));
+        for run in version.iter_levels().flat_map(|level| level.iter()) {
+            let table = run.get_for_key(key).filter(|table| filters.may_have(table.id(), prefix));
+            if let Some(table) = table
+                && let Some(row) = self.check(table.get(key, LATEST, hash))?
+            {
+                return Ok((!row.is_tombstone()).then_some(row.value));
+            }
+        }
+        Ok(None)
     }
 
     pub(super) fn range(
@@ -157,6 +180,10 @@ impl Tree {
         lock(&self.sweepers.0).is_stopped.store(true, Ordering::Relaxed);
     }
 
+    fn uncompacted_tables(&self) -> BTreeSet<u64> {
+        self.tree.current_version().l0().list_ids().into_iter().collect()
+    }
+
     /// The number of runs that have not been compacted.
     pub(super) fn run_count(&self) -> usize {
         self.tree.l0_run_count()
@@ -181,6 +208,8 @@ impl Tree {
 impl Run<'_> {
     /// Keys must ascend. `None` deletes the row.
     pub(super) fn put(&mut self, key: &[u8], row: Option<&[u8]>) -> Result<()> {
+        self.filter.add(key);
+        self.row_count += 1;
         self.tree.check(match row {
             None => self.ingestion.write_tombstone(key),
             Some(row) => self.ingestion.write(key, row),
@@ -188,7 +217,20 @@ impl Run<'_> {
     }
 
     pub(super) fn finish(self) -> Result<()> {
-        self.tree.check(self.ingestion.finish())
+        let Self { ingestion, tree, filter, row_count } = self;
+        let before = tree.uncompacted_tables();
+        tree.check(ingestion.finish())?;
+        let version = tree.tree.current_version();
+        let tables = version.l0().iter().flat_map(|run| run.iter());
+        let added = Vec::from_iter(tables.filter(|table| !before.contains(&table.id())));
+        let mut filters = lock(&tree.filters).retained(&tree.uncompacted_tables());
+        // The filter fits the new tables only if they are exactly this run.
+        if added.iter().map(|table| table.metadata.item_count).sum::<u64>() == row_count {
+            let ids = Vec::from_iter(added.iter().map(|table| table.id()));
+            filters.add(&ids, filter, tree.filter_bytes_max);
+        }
+        *lock(&tree.filters) = Arc::new(filters);
+        Ok(())
     }
 }
 
