@@ -19,7 +19,7 @@ use tokio::runtime::Handle;
 use tokio::task::JoinSet;
 
 use crate::BoxFuture;
-use crate::transport::tcp::Socket;
+use crate::socket::Socket;
 
 /// The number of large messages after which their source is bulk.
 const LARGE_COUNT_MIN: u8 = 4;

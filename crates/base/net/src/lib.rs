@@ -43,6 +43,7 @@ pub mod request_connection;
 pub mod request_context;
 pub mod server;
 pub mod sharded;
+mod socket;
 mod task;
 pub mod timers;
 pub mod timing_wheel;

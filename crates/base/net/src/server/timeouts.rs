@@ -69,8 +69,8 @@ impl Timeouts {
         self.waiting = Waiting::NextRequest;
     }
 
-    /// Returns the start of the current timeout. Right after [`Self::on_frame`], this is the time at
-    /// which the frame was complete.
+    /// Returns the start of the current timeout. Right after [`Self::on_frame`], this is the time
+    /// at which the frame was complete.
     pub(super) const fn last_progress_at(&self) -> Instant {
         self.since
     }

@@ -9,7 +9,8 @@
 use super::TlsError;
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
-use crate::transport::{Connection, WriteHalf, tcp};
+use crate::socket;
+use crate::transport::{Connection, WriteHalf};
 use std::io::{self, ErrorKind, IoSlice};
 use std::net::SocketAddr;
 use std::pin::{Pin, pin};
@@ -49,7 +50,7 @@ struct Writer {
     /// The buffer through which file slices are copied for encryption. It is reused within a
     /// response, and freed by the next flush.
     file_buffer: Vec<u8>,
-    socket: Option<Arc<tcp::Socket>>,
+    socket: Option<Arc<socket::Socket>>,
 }
 
 /// Wraps a TLS stream whose handshake is complete in a [`Connection`]. The peer sees the end of the
@@ -192,7 +193,7 @@ impl WriteHalf for Writer {
         })
     }
 
-    fn socket(&self) -> Option<Arc<tcp::Socket>> {
+    fn socket(&self) -> Option<Arc<socket::Socket>> {
         self.socket.clone()
     }
 }

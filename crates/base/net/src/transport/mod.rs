@@ -17,6 +17,7 @@ pub mod tcp;
 
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
+use crate::socket::Socket;
 use std::fmt::{self, Debug};
 use std::io;
 use std::net::{IpAddr, SocketAddr};
@@ -90,7 +91,7 @@ pub trait WriteHalf: AsyncWrite + Send + Unpin {
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>>;
 
     /// Returns the socket that carries the connection, or `None` if the transport has no sockets.
-    fn socket(&self) -> Option<Arc<tcp::Socket>> {
+    fn socket(&self) -> Option<Arc<Socket>> {
         None
     }
 }

@@ -13,7 +13,7 @@
 
 use crate::file_slice::FileSlice;
 use crate::platform::copy::send_copy;
-use crate::transport::tcp::{Half, TcpWriteHalf};
+use crate::socket::{Half, Writer};
 use rustix::fs::sendfile;
 use rustix::io::{ReadWriteFlags, preadv2};
 use std::fs;
@@ -29,7 +29,7 @@ const STEP_BYTES_MAX: usize = 256 << 10;
 const PROBE_DISTANCE_BYTES: usize = 128 << 10;
 
 /// Sends the first bytes of `slice`, and returns the number of bytes sent.
-pub(crate) async fn send_file(stream: &mut TcpWriteHalf, slice: &FileSlice) -> io::Result<usize> {
+pub(crate) async fn send_file(stream: &mut Writer, slice: &FileSlice) -> io::Result<usize> {
     let size = slice.size.min(STEP_BYTES_MAX);
     let Some(file) = slice.source.system_file().await? else {
         return send_copy(stream, slice).await;

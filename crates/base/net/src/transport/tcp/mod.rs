@@ -3,23 +3,17 @@
 
 mod listen;
 mod resolver;
-mod socket;
 
 use super::{Address, Binding, Connection, Transport, WriteHalf};
 use crate::BoxFuture;
 use crate::file_slice::FileSlice;
 use crate::platform;
+use crate::socket::{Reader, Socket, Writer};
 use resolver::Resolver;
-use std::io::{self, ErrorKind, IoSlice};
+use std::io::{self, ErrorKind};
 use std::net::{IpAddr, SocketAddr};
-use std::pin::Pin;
 use std::sync::Arc;
-use std::task::{Context, Poll, Waker};
-use tokio::io::AsyncWrite;
 use tokio::net::{TcpSocket, TcpStream, lookup_host};
-
-pub(crate) use socket::Half;
-pub use socket::Socket;
 
 #[derive(Debug, Clone)]
 pub struct TcpTransport {
@@ -42,9 +36,6 @@ pub struct TcpOptions {
     /// (`socket.listen.backlog.size`). `None` uses the operating system's limit.
     pub listen_backlog_size: Option<u32>,
 }
-
-/// The sending half of a socket. Dropping the value ends the stream for the peer.
-pub(crate) struct TcpWriteHalf(pub(crate) Arc<Socket>);
 
 impl TcpTransport {
     pub fn new(options: TcpOptions) -> Self {
@@ -105,52 +96,13 @@ impl Transport for TcpTransport {
     }
 }
 
-impl WriteHalf for TcpWriteHalf {
+impl WriteHalf for Writer {
     fn send_file<'a>(&'a mut self, slice: &'a FileSlice) -> BoxFuture<'a, io::Result<usize>> {
         Box::pin(platform::send_file(self, slice))
     }
 
     fn socket(&self) -> Option<Arc<Socket>> {
         Some(Arc::clone(&self.0))
-    }
-}
-
-impl AsyncWrite for TcpWriteHalf {
-    fn poll_write(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        bytes: &[u8],
-    ) -> Poll<io::Result<usize>> {
-        self.0.poll(Half::Writing, context, |stream, context| stream.poll_write(context, bytes))
-    }
-
-    fn poll_write_vectored(
-        self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        parts: &[IoSlice<'_>],
-    ) -> Poll<io::Result<usize>> {
-        self.0.poll(Half::Writing, context, |stream, context| {
-            stream.poll_write_vectored(context, parts)
-        })
-    }
-
-    fn is_write_vectored(&self) -> bool {
-        true
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.0.poll(Half::Writing, context, AsyncWrite::poll_shutdown)
-    }
-}
-
-impl Drop for TcpWriteHalf {
-    fn drop(&mut self) {
-        // A shutdown never waits, and fails only if the connection has already ended.
-        let _ = Pin::new(self).poll_shutdown(&mut Context::from_waker(Waker::noop()));
     }
 }
 
@@ -173,8 +125,8 @@ fn into_connection(stream: TcpStream, peer: SocketAddr) -> io::Result<Connection
     Ok(Connection {
         peer,
         local,
-        reader: Box::new(socket::Reader(Arc::clone(&socket))),
-        writer: Box::new(TcpWriteHalf(socket)),
+        reader: Box::new(Reader(Arc::clone(&socket))),
+        writer: Box::new(Writer(socket)),
     })
 }
 

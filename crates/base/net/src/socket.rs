@@ -5,13 +5,13 @@
 //!
 //! Invariant: a move wakes the halves that wait, because their wakers end with the registration.
 
-use std::io::{self, ErrorKind};
+use std::io::{self, ErrorKind, IoSlice};
 use std::pin::Pin;
 use std::sync::{Arc, Mutex};
 use std::task::{Context, Poll, Waker};
 
 use protocol::sync::lock;
-use tokio::io::{AsyncRead, ReadBuf};
+use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 use tokio::net::TcpStream;
 
 /// A connected TCP socket.
@@ -33,10 +33,13 @@ pub(crate) enum Half {
 }
 
 /// The receiving half of a socket.
-pub(super) struct Reader(pub(super) Arc<Socket>);
+pub(crate) struct Reader(pub(crate) Arc<Socket>);
+
+/// The sending half of a socket. Dropping the value ends the stream for the peer.
+pub(crate) struct Writer(pub(crate) Arc<Socket>);
 
 impl Socket {
-    pub(super) fn new(stream: TcpStream) -> Arc<Self> {
+    pub(crate) fn new(stream: TcpStream) -> Arc<Self> {
         let wakers = [Waker::noop().clone(), Waker::noop().clone()];
         Arc::new(Self(Mutex::new(State { stream: Some(stream), wakers })))
     }
@@ -84,6 +87,45 @@ impl AsyncRead for Reader {
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
         self.0.poll(Half::Reading, context, |stream, context| stream.poll_read(context, buffer))
+    }
+}
+
+impl AsyncWrite for Writer {
+    fn poll_write(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        bytes: &[u8],
+    ) -> Poll<io::Result<usize>> {
+        self.0.poll(Half::Writing, context, |stream, context| stream.poll_write(context, bytes))
+    }
+
+    fn poll_write_vectored(
+        self: Pin<&mut Self>,
+        context: &mut Context<'_>,
+        parts: &[IoSlice<'_>],
+    ) -> Poll<io::Result<usize>> {
+        self.0.poll(Half::Writing, context, |stream, context| {
+            stream.poll_write_vectored(context, parts)
+        })
+    }
+
+    fn is_write_vectored(&self) -> bool {
+        true
+    }
+
+    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Poll::Ready(Ok(()))
+    }
+
+    fn poll_shutdown(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        self.0.poll(Half::Writing, context, AsyncWrite::poll_shutdown)
+    }
+}
+
+impl Drop for Writer {
+    fn drop(&mut self) {
+        // A shutdown never waits, and fails only if the connection has already ended.
+        let _ = Pin::new(self).poll_shutdown(&mut Context::from_waker(Waker::noop()));
     }
 }
 
