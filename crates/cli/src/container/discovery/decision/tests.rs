@@ -132,7 +132,7 @@ fn an_unavailable_zookeeper_delays_all_but_a_sole_voter() {
 fn the_wait_of_a_new_broker_is_limited_and_names_the_variable_that_skips_it() {
     let twin = Member { name: empty(1).name, ..empty(2) };
     for (own, view, expected) in [
-        (empty(1), None, "1 times out"),
+        (empty(1), None, "1 checks ZooKeeper"),
         (empty(2), None, "2 checks ZooKeeper"),
         (empty(1), Some(view(&[empty(1)], &[2])), "1 times out"),
         (twin.clone(), Some(view(&[ready(1, "A"), twin.clone()], &[1])), "2 times out"),
