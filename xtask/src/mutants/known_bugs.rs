@@ -160,6 +160,9 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("only_the_last_batch_is_recognized", "redpanda#3038, redpanda#3039", PRODUCERS,
         "A retried batch is rejected as out of order if later batches were sent, so the client \
          writes it again in its next epoch.").not_simulated(),
+    bug("aborted_batches_have_retries", "KIP-98", PRODUCERS,
+        "A batch that reuses the sequence numbers of an aborted batch is acknowledged and \
+         committed, but never written.").not_simulated(),
     bug("markers_do_not_keep_producers", "KAFKA-9144", PRODUCERS,
         "The log forgets the transaction coordinator's epoch, and accepts markers from an earlier \
          coordinator.").not_simulated(),

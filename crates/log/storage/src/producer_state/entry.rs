@@ -206,7 +206,9 @@ impl ProducerEntry {
     /// Returns the cached batch that has the same epoch and sequence numbers as `batch`, if `batch`
     /// is a retry.
     pub(super) fn find_duplicate(&self, batch: &ProducerBatch) -> Option<WrittenBatch> {
-        let ProducerBatchContent::Data { base_sequence, last_sequence, .. } = batch.content else {
+        let ProducerBatchContent::Data { base_sequence, last_sequence, is_transactional } =
+            batch.content
+        else {
             return None;
         };
         if batch.producer_epoch != self.producer_epoch {
@@ -215,8 +217,15 @@ impl ProducerEntry {
         let written = self.batches();
         mutant!(only_the_last_batch_is_recognized:
             written = &written[written.len().saturating_sub(1)..]);
-        written.iter().copied().find(|written| {
+        let written = written.iter().copied().find(|written| {
             written.base_sequence() == base_sequence && written.last_sequence == last_sequence
-        })
+        })?;
+        // If librdkafka aborts while a batch is in flight, it can reuse that batch's sequence
+        // numbers in its next transaction. Treating the new batch as a retry would acknowledge
+        // records that are never written, so a retry must belong to the open transaction.
+        let open = self.transaction_first_offset;
+        let is_retry = !is_transactional || open.is_some_and(|it| it <= written.base_offset());
+        mutant!(aborted_batches_have_retries: is_retry = true);
+        is_retry.then_some(written)
     }
 }

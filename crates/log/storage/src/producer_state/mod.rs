@@ -21,6 +21,7 @@
 //!   so the log restores the earlier batches that a client may still retry with
 //!   [`ProducerState::recall`]. Kafka does not restore them, so a retrying producer gets an
 //!   out-of-order error, bumps its epoch, and writes duplicates.
+//! - A transactional batch is never taken for a retry of a batch in an earlier transaction.
 //! - Retention does not remove producer state (KIP-360). Producers stay until they expire.
 //! - A producer expires based on the time of its last write by this node's clock. Kafka uses the
 //!   record timestamps instead, so a retry of records with old timestamps can be duplicated. Klamm

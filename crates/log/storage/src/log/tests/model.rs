@@ -217,6 +217,7 @@ impl World {
         };
         let fields = producer(i64::from(who), entry.producer_epoch().0, -1);
         let appended = self.fixture.append_marker(fields, result).unwrap();
+        self.last_sent = None;
         self.took(&[], appended);
     }
 

@@ -125,6 +125,18 @@ fn the_last_five_batches_are_recognized_and_older_ones_refused() {
 }
 
 #[test]
+fn a_batch_with_the_sequence_numbers_of_an_aborted_batch_is_refused() {
+    let mut log = Log::new();
+    log.write_transactional(0, 0).unwrap();
+    log.append(abort(1, 0, 0), AppendOrigin::Coordinator).unwrap();
+    assert_eq!(log.write_transactional(0, 0), Err(45));
+    log.write_transactional(0, 1).unwrap();
+    assert_eq!(log.write_transactional(0, 0), Err(45), "the batch precedes the open transaction");
+    let retry = log.state.check(&[transactional(records(3, 0, 1, 1))], AppendOrigin::Client);
+    assert!(matches!(retry, Ok(AppendCheck::Duplicate(written)) if written.last_offset.0 == 2));
+}
+
+#[test]
 fn a_gap_is_refused_and_sequence_numbers_wrap() {
     let mut log = Log::with_end(1);
     log.write(0, i32::MAX - 1, 3).unwrap();

@@ -149,6 +149,14 @@ impl Model {
         transactions.iter().any(|(owner, _, end)| *owner == producer && end.is_none())
     }
 
+    /// The number of batches in the producer's open transaction.
+    fn open_batch_count(&self, producer: ProducerId) -> usize {
+        let transactions = self.transactions();
+        let open = transactions.iter().find(|(owner, _, end)| *owner == producer && end.is_none());
+        let count = |first| self.of(producer).iter().filter(|it| it.base_offset.0 >= first).count();
+        open.map_or(0, |(_, first, _)| count(*first))
+    }
+
     fn first_unstable_offset(&self) -> Option<i64> {
         let transactions = self.transactions();
         let unstable = transactions
@@ -169,7 +177,8 @@ impl Model {
             _ if origin == AppendOrigin::Replication => Ok(false),
             ProducerBatchContent::Data { base_sequence, last_sequence, is_transactional } => {
                 let sequences = self.sequences(producer);
-                let mut newest = sequences.iter().rev().take(5);
+                let retried = if is_transactional { self.open_batch_count(producer) } else { 5 };
+                let mut newest = sequences.iter().rev().take(retried.min(5));
                 let is_client = origin == AppendOrigin::Client;
                 let is_known = newest.any(|known| *known == (base_sequence, last_sequence));
                 let expected = match sequences.last() {
