@@ -18,7 +18,7 @@ use exposition::Histogram;
 use net::SpawnOnRuntime;
 use protocol::Uuid;
 use protocol::ids::Offset;
-use storage::disk::in_background;
+use storage::disk::{as_transfer, in_background};
 use tier::Damage;
 use tier::pieces::{BatchMap, RUN_BYTES};
 use tokio::sync::OnceCell;
@@ -196,7 +196,10 @@ impl RemoteLog {
         self.bucket.runtime().spawn_boxed(async move {
             let key = (source.segment.id, numbers.start, numbers.end);
             let load = remote_log.load_for_consumer(&source, &index, numbers, is_read_ahead);
-            let loaded = in_background(Box::pin(load)).await;
+            let loaded = match is_read_ahead {
+                true => in_background(Box::pin(load)).await,
+                false => as_transfer(Box::pin(load)).await,
+            };
             let weight = loaded.as_ref().map_or(0, |piece| piece.batches.size as u64);
             let (now_ms, weight_max) = (remote_log.now_ms(), remote_log.cache_bytes());
             remote_log.downloads.pieces.put(key, loaded.map(|it| (it, weight)), now_ms, weight_max);

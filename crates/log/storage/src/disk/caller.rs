@@ -21,6 +21,8 @@ pub(crate) enum Caller {
     /// Compaction, scrubbing, the removal of deleted files, and the transfers of tiered storage.
     /// The device slows this work down while requests are delayed.
     Background,
+    /// A large transfer that a client waits for. It runs like background work, but is never slowed.
+    Transfer,
     /// A job on a thread that serves no requests, and that may therefore block indefinitely. Such a
     /// job, like loading many partitions, saves a handoff for each of its many operations.
     Dedicated,
@@ -50,6 +52,11 @@ impl Caller {
 /// Runs `work` as background work. Tasks that `work` spawns do not inherit the mark.
 pub async fn in_background<T>(mut work: Pin<Box<dyn Future<Output = T> + Send + '_>>) -> T {
     poll_fn(|context| Caller::Background.run(|| work.as_mut().poll(context))).await
+}
+
+/// Runs `work` like background work that is never slowed down, because a client waits for it.
+pub async fn as_transfer<T>(mut work: Pin<Box<dyn Future<Output = T> + Send + '_>>) -> T {
+    poll_fn(|context| Caller::Transfer.run(|| work.as_mut().poll(context))).await
 }
 
 /// Dedicates the current thread to `work` until the work completes. The thread must not be a worker

@@ -26,7 +26,7 @@ use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
 
-pub use caller::in_background;
+pub use caller::{as_transfer, in_background};
 pub use error::{DiskError, DiskErrorKind};
 pub use real::RealDisk;
 

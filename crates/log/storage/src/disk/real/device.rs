@@ -217,8 +217,10 @@ impl Device {
     }
 
     fn turns(&self, kind: Kind) -> &Arc<Semaphore> {
-        let kind = if Caller::current() == Caller::Background { Kind::Background } else { kind };
-        &self.turns[kind as usize]
+        match Caller::current() {
+            Caller::Background | Caller::Transfer => &self.turns[Kind::Background as usize],
+            Caller::Request | Caller::Dedicated => &self.turns[kind as usize],
+        }
     }
 
     fn now(&self) -> u64 {

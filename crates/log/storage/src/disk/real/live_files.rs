@@ -164,11 +164,12 @@ impl LiveFiles {
         Ok(())
     }
 
-    pub(super) fn remove_file(&self, home: &Device, path: &Path) -> Result<(), DiskError> {
+    /// Removes a file, and returns its size, or 0 if the size is unknown.
+    pub(super) fn remove_file(&self, home: &Device, path: &Path) -> Result<u64, DiskError> {
         // Close the file's descriptors only at the end of this function. Closing can be slow, and
         // must not count toward the device's measured latency.
-        let _closed_last = home.exclusive(|| self.remove_name(home, path))?;
-        Ok(())
+        let (keeper, _closed_last) = home.exclusive(|| self.remove_name(home, path))?;
+        Ok(keeper.and_then(|file| file.metadata().ok()).map_or(0, |metadata| metadata.len()))
     }
 
     /// Unlinks a file, and returns the descriptors that still keep its blocks allocated.

@@ -152,10 +152,11 @@ impl Disk for RealDisk {
     fn remove_file<'a>(&'a self, path: &'a Path) -> DiskFuture<'a, ()> {
         let home = self.files.devices().around(path);
         Box::pin(async move {
-            home.await_step(BACKGROUND_STEP_BYTES).await;
             let work =
                 |files: &LiveFiles, home: &Device, path: &Path| files.remove_file(home, path);
-            self.blocking(home, "remove", path, work).await
+            let size = self.blocking(Arc::clone(&home), "remove", path, work).await?;
+            home.await_step(size.min(BACKGROUND_STEP_BYTES as u64) as usize).await;
+            Ok(())
         })
     }
 
