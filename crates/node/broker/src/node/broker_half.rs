@@ -3,6 +3,7 @@
 use crate::broker::Broker;
 use context::background_tasks::BackgroundTasks;
 use controller::lifecycle::BrokerLifecycle;
+use futures_util::future::join_all;
 use net::server::Server;
 use partitions::replication::Replication;
 use partitions::{LogReporter, Partitions};
@@ -43,9 +44,7 @@ impl BrokerHalf {
         self.broker.transactions.close().await;
         self.broker.groups.close().await;
         self.broker.shares.coordinators.close().await;
-        for server in self.servers {
-            server.drain(max_wait).await;
-        }
+        join_all(self.servers.into_iter().map(|server| server.drain(max_wait))).await;
         let partitions = Arc::clone(&self.broker.partitions);
         let Self { replication, mover, upkeep, scrubbing, tiering, .. } = self;
         Drained { replication, mover, upkeep, scrubbing, tiering, partitions }
