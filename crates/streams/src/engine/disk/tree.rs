@@ -157,6 +157,8 @@ impl Tree {
         })?;
         // Older versions would keep their tables on disk.
         self.check(self.tree.get_version_history_lock().maintenance(&self.path, LATEST))?;
+        let mut filters = lock(&self.filters);
+        *filters = Arc::new(filters.retained(&self.uncompacted_tables()));
         Ok(self.tree.current_version().id() != version.id())
     }
 
