@@ -178,9 +178,11 @@ impl Model {
             ProducerBatchContent::Data { base_sequence, last_sequence, is_transactional } => {
                 let sequences = self.sequences(producer);
                 let retried = if is_transactional { self.open_batch_count(producer) } else { 5 };
-                let mut newest = sequences.iter().rev().take(retried.min(5));
+                // As in Kafka, the oldest of the last five batches with these numbers counts.
+                let mut newest = sequences.iter().rev().take(5);
+                let age = newest.rposition(|known| *known == (base_sequence, last_sequence));
+                let is_known = age.is_some_and(|age| age < retried);
                 let is_client = origin == AppendOrigin::Client;
-                let is_known = newest.any(|known| *known == (base_sequence, last_sequence));
                 let expected = match sequences.last() {
                     Some(&(_, i32::MAX)) | None => 0,
                     Some((_, last)) => last + 1,
