@@ -57,6 +57,7 @@ pub fn topic_of_log<'a>(
 /// Converts a partition's registration in the metadata into the assignment that its replicas apply.
 pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignment {
     let brokers = |ids: &[i32]| ids.iter().copied().map(BrokerId).collect_set();
+    let preferred = registration.replicas.first().copied();
     PartitionAssignment {
         leader: (registration.leader != NO_LEADER).then_some(BrokerId(registration.leader)),
         leader_epoch: LeaderEpoch(registration.leader_epoch),
@@ -65,6 +66,9 @@ pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignmen
         partition_epoch: PartitionEpoch(registration.partition_epoch),
         isr: brokers(&registration.isr),
         replicas: brokers(&registration.replicas),
+        successor: preferred.filter(|id| *id != registration.leader).map(BrokerId),
+        is_reassigning: !registration.adding_replicas.is_empty()
+            || !registration.removing_replicas.is_empty(),
     }
 }
 

@@ -26,6 +26,10 @@ pub struct PartitionAssignment {
     pub isr: BTreeSet<BrokerId>,
     /// All replicas, including the replicas that a reassignment is adding or removing.
     pub replicas: BTreeSet<BrokerId>,
+    /// The preferred leader, if that is not the current leader.
+    pub successor: Option<BrokerId>,
+    /// True while a reassignment adds or removes replicas.
+    pub is_reassigning: bool,
 }
 
 /// The error for an assignment that contradicts itself. Such an assignment is not applied.

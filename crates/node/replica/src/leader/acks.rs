@@ -1,7 +1,7 @@
 //! Decides whether a produce request may append, and when the leader may acknowledge the append.
 
-use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
+use protocol::{ErrorCode, mutant};
 
 use super::Leader;
 use crate::partition::ReplicaState;
@@ -73,7 +73,11 @@ impl Leader {
         let AckCondition { required_offset, is_synced, deadline_ms } = condition;
         let is_committed = state.high_watermark >= required_offset;
         let purpose = Purpose::Ack { then_synced: is_synced };
-        match admission.acks {
+        let is_handing_over = self.handover.is_ahead(context.now.monotonic_ms)
+            && self.isr.committed.len() >= self.min_insync_replicas(context);
+        mutant!(leaders_hand_over_unreplicated_records: is_handing_over = false);
+        let waits = admission.acks == Acks::Leader && is_handing_over;
+        match if waits { Acks::All } else { admission.acks } {
             Acks::All if !is_committed => {
                 let watched = Watched::HighWatermark;
                 let id = self.waiters.add(watched, required_offset, purpose, deadline_ms);

@@ -16,6 +16,7 @@
 
 mod acks;
 mod follower_fetch;
+mod handover;
 mod isr;
 mod pacing;
 mod parked;
@@ -41,6 +42,7 @@ pub use follower_fetch::FollowerFetch;
 pub use proposal::AlterPartitionAnswer;
 pub use slow_followers::SlowFollower;
 
+use handover::Handover;
 use isr::IsrState;
 use pacing::Pacing;
 use remote_replica::RemoteReplica;
@@ -57,6 +59,7 @@ pub(crate) struct Leader {
     followers: BTreeMap<BrokerId, RemoteReplica>,
     isr: IsrState,
     pacing: Pacing,
+    handover: Handover,
     /// The offset below which the caller has reported the local log as flushed to disk.
     synced: Offset,
     waiters: Waiters,
@@ -81,6 +84,7 @@ impl Leader {
             followers: BTreeMap::new(),
             isr: IsrState::committed(BTreeSet::new()),
             pacing: Pacing::default(),
+            handover: Handover::new(assignment),
             synced: Offset::ZERO,
             next_proposal: waiters.next_id(),
             waiters,
@@ -105,6 +109,7 @@ impl Leader {
             start: self.epoch_start,
         });
         self.assign_replicas(state.local, &assignment.replicas);
+        self.handover.on_assignment(assignment, context.now.monotonic_ms);
         self.isr = IsrState::committed(assignment.isr.clone());
         for (broker, follower) in &mut self.followers {
             let is_in_sync = assignment.isr.contains(broker);
@@ -126,6 +131,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         self.assign_replicas(state.local, &assignment.replicas);
+        self.handover.on_assignment(assignment, context.now.monotonic_ms);
         self.commit_isr(context, assignment.isr.clone());
         self.settle(context, state, effects);
     }
@@ -142,6 +148,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         self.assign_replicas(state.local, &assignment.replicas);
+        self.handover.on_assignment(assignment, context.now.monotonic_ms);
         self.isr.committed.clone_from(&assignment.isr);
         self.settle(context, state, effects);
     }

@@ -149,6 +149,8 @@ impl Scene {
             partition_epoch: PartitionEpoch(self.partition.partition_epoch().0 + 1),
             isr: brokers(arguments, "isr"),
             replicas: (1..=3).map(BrokerId).collect(),
+            successor: None,
+            is_reassigning: false,
         };
         self.partition.apply(&context(self.now, &self.log), &assignment).unwrap();
     }

@@ -63,6 +63,8 @@ fn the_high_watermark_is_inside_a_log_that_grows_meanwhile() {
         partition_epoch: PartitionEpoch(0),
         isr: BTreeSet::from([local]),
         replicas: BTreeSet::from([local]),
+        successor: None,
+        is_reassigning: false,
     };
     let mut partition = Partition::new(local, Offset::ZERO);
     partition.apply(&context, &assignment).unwrap();

@@ -19,6 +19,7 @@ use crate::transcripts::transcripts;
 
 transcripts! {
     "testscripts/", scene();
+    a_leader_that_hands_over_acknowledges_only_committed_records
     a_leader_says_whether_anybody_fetches
     a_replaced_leader_learns_which_appends_are_committed
     a_replica_joins_when_it_has_deleted_what_its_leader_has
@@ -329,6 +330,8 @@ impl Scene {
                     partition_epoch: arguments.partition_epoch(),
                     isr: arguments.brokers("isr"),
                     replicas: arguments.brokers("replicas"),
+                    successor: arguments.broker("successor"),
+                    is_reassigning: arguments.number("reassigning") == Some(1),
                 };
                 self.call(|partition, context| partition.apply(context, &assignment))
                     .unwrap_or_else(|error| {
