@@ -130,6 +130,7 @@ impl Controller<'_> {
         let record = UnregisterBrokerRecord { broker_id, broker_epoch: registration.epoch };
         let record = MetadataRecord::UnregisterBroker(record);
         outcome.records.push(VersionedRecord::first(record));
+        outcome.records.extend(self.lift_cordon(broker_id));
         Ok(outcome)
     }
 

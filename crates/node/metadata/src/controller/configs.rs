@@ -172,6 +172,21 @@ impl Controller<'_> {
         Ok(records.map(VersionedRecord::first).chain(clear_elr).collect())
     }
 
+    /// Returns the record that deletes a broker's dynamic `cordoned.log.dirs`, if that is set.
+    ///
+    /// Departure from Kafka: the cordon ends with the broker's registration. A stopped broker
+    /// cannot lift its own cordon, so a later broker with the same id would never get a replica.
+    pub(super) fn lift_cordon(&self, broker_id: i32) -> Option<VersionedRecord> {
+        let resource = ConfigResource::broker(broker_id);
+        self.image().configs().value(&resource, CORDONED_LOG_DIRS)?;
+        Some(VersionedRecord::first(MetadataRecord::Config(ConfigRecord {
+            resource_type: resource.kind.0,
+            resource_name: resource.name,
+            name: CORDONED_LOG_DIRS.to_owned(),
+            value: None,
+        })))
+    }
+
     fn alter_each(
         &self,
         resources: &[ResourceUpdate],

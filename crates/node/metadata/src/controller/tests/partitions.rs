@@ -383,6 +383,16 @@ fn brokers_without_an_uncordoned_directory_cannot_be_assigned() {
 }
 
 #[test]
+fn a_cordon_ends_with_the_registration_of_its_broker() {
+    let (mut node, broker) = (Node::with_brokers(2), ConfigResource::broker(2));
+    node.alter(broker.clone(), update("cordoned.log.dirs", ConfigOperation::Set, Some("*")))
+        .unwrap();
+    let records = node.controller().unregister_broker(2).unwrap().records;
+    node.append(&records);
+    assert_eq!(node.image().configs().value(&broker, "cordoned.log.dirs"), None);
+}
+
+#[test]
 fn only_the_leader_of_now_says_who_is_in_sync() {
     let mut node = Node::with_brokers(3);
     node.create_on("t", &[1, 2]);
