@@ -137,6 +137,8 @@ checks! {
     QUEUE_BLOCKED = "queue-blocked", [Warning], "docs/operate/queues.md",
         "A share group has reached its limit of records in flight, and its workers finish none of \
          them.";
+    BALANCER_STALLED = "balancer-stalled", [Warning], "docs/operate/balancing.md",
+        "The balancer makes no progress, or cannot heal the cluster.";
     SCHEMA_VALIDATION_OMITTED = "schema-validation-omitted", [Warning], "docs/install/source.md",
         "A broker has the URL of a schema registry, but was built without the feature `schemas`.";
     SCHEMA_VALIDATION_PARTIAL = "schema-validation-partial", [Warning],
@@ -155,6 +157,8 @@ checks! {
          the later elections were clean.";
     REASSIGNMENTS = "reassignments", [Info], "docs/operate/reassignment.md",
         "Partitions are being reassigned. The finding shows the bytes that have been copied.";
+    UNBALANCED = "unbalanced", [Info], "docs/operate/balancing.md",
+        "The balancer recommends moves that its mode does not allow it to make.";
     LEADER_IMBALANCE = "leader-imbalance", [Info], "docs/operate/replication.md",
         "All replicas of a partition are in sync, but its preferred leader does not lead it.";
     NOT_CHECKED = "not-checked", [Info], "docs/operate/health.md",

@@ -13,6 +13,7 @@ use std::path::Path;
 use security::acl::Policy;
 
 use crate::authorizer;
+use crate::balancer::BalancerSettings;
 use crate::client_metrics::ClientTelemetrySettings;
 use crate::coordinators::{GroupsConfig, InternalTopicsConfig, TransactionsConfig};
 use crate::error::{ConfigError, ConfigWarning};
@@ -58,6 +59,7 @@ pub struct BrokerConfig {
     /// None unless tiered storage is enabled.
     pub remote_store: Option<RemoteStoreConfig>,
     pub tiering: TieringSettings,
+    pub balancer: BalancerSettings,
     pub(super) topic_defaults: TopicDefaults,
     /// The texts that the configuration was read from.
     pub(super) settings: Settings,
@@ -163,6 +165,7 @@ impl BrokerConfig {
             quotas: quotas(&settings)?,
             remote_store: RemoteStoreConfig::new(&settings)?,
             tiering: TieringSettings::new(&settings)?,
+            balancer: BalancerSettings::new(&settings)?,
             topic_defaults: TopicDefaults::new(&settings)?,
             node,
             listeners,

@@ -27,6 +27,7 @@
 #![allow(missing_docs, reason = "a comment that repeats a name and its type says nothing")]
 
 mod authorizer;
+mod balancer;
 mod broker;
 mod change;
 mod client_keys;
@@ -75,6 +76,7 @@ pub use self::security::{
     KerberosConfig, ListenerTls, OAuthConfig, SecuredListener, SecurityConfig,
 };
 pub use ::security::text_file::{MalformedUtf16, to_utf8};
+pub use balancer::BalancerSettings;
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;
 pub use client_keys::unknown_topic_key_message;

@@ -93,11 +93,12 @@ impl Findings {
     }
 
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count
-    /// omits informational notes, and findings about blocked share groups and dropped dead letters.
+    /// omits informational notes, and the findings about share groups and about the balancer.
     pub fn count(&self) -> usize {
-        let of_queues = [health_checks::QUEUE_BLOCKED, health_checks::DEAD_LETTERS_DROPPED];
+        use health_checks::{BALANCER_STALLED, DEAD_LETTERS_DROPPED, QUEUE_BLOCKED};
         let is_own = |finding: &&Finding| {
-            !of_queues.contains(&finding.check) && Severity::of(finding.check) != Severity::Info
+            ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED, BALANCER_STALLED].contains(&finding.check)
+                && Severity::of(finding.check) != Severity::Info
         };
         lock(&self.raised).values().filter(is_own).count()
     }

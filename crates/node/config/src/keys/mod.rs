@@ -8,6 +8,7 @@
 //!   `klamm.` are ours, `confluent.*` is Confluent's, and `share.release.backoff.*` is from
 //!   KIP-1395.
 
+mod balancer;
 mod cleaner;
 mod dynamic;
 mod elsewhere;
@@ -66,6 +67,7 @@ const BROKER_TABLES: &[&[ConfigKey]] = &[
     sasl::SASL_KEYS,
     oauth::OAUTH_KEYS,
     SCHEMA_REGISTRY_KEYS,
+    balancer::BALANCER_KEYS,
     klamm::KLAMM_KEYS,
 ];
 

@@ -106,13 +106,18 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             _ => {}
         }
     }
-    // Those of schema validation are listed only where they are set.
+    // Confluent's keys are listed only where they are set.
     ours.retain(|(_, name), key| !(name.starts_with("confluent.") && key.is_internal));
     ours.remove(&("topic", metadata::restore::TOPIC_RESTORE)).unwrap();
     let rest: Vec<&str> = ours.into_keys().map(|(_, name)| name).collect();
     assert_eq!(
         rest,
         [
+            "klamm.balancer.disk.max.load",
+            "klamm.balancer.exclude.topics",
+            "klamm.balancer.failure.threshold.ms",
+            "klamm.balancer.mode",
+            "klamm.balancer.throttle.bytes.per.second",
             "klamm.client.metrics.receive",
             "klamm.metrics.listener",
             "klamm.metrics.names",

@@ -1,5 +1,6 @@
 //! The configuration as a whole: from texts to what holds, and what is refused on the way.
 
+mod balancer;
 mod describing;
 mod dynamic;
 mod listeners;

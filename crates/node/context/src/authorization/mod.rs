@@ -30,6 +30,7 @@ use audit::AuditLog;
 use metadata::image::AclsImage;
 use net::request_context::{Principal, RequestContext};
 use protocol::ids::Offset;
+use protocol::topic_names::BALANCER;
 use protocol::{ApiKey, mutant};
 use security::acl::{Action, Decision, Policy};
 use std::net::IpAddr;
@@ -180,6 +181,12 @@ impl Authorizer {
         let Some(policy) = self.policy.as_ref().filter(|it| !it.super_users.contains(principal))
         else {
             return read(Some(Decision::SuperUser));
+        };
+        // The brokers execute the records of the balancer's topic with their own rights, so a
+        // writer needs the permission to reassign partitions. A wildcard for topics must not do.
+        let (operation, resource) = match (operation, resource) {
+            (Operation::Write, Resource::Topic(BALANCER)) => (Operation::Alter, Resource::Cluster),
+            asked => asked,
         };
         let (acls, action) = (self.acls.borrow(), Action { principal, host, operation, resource });
         let decision = acls.as_ref().map(|acls| policy.authorize(acls.image.set(), action));

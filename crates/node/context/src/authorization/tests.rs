@@ -112,3 +112,14 @@ async fn a_grant_covers_only_its_operation_and_resource_and_ends_with_its_acl() 
     rights.set([]);
     assert!(!may(Operation::Write, Resource::Topic("t")));
 }
+
+#[test]
+fn only_who_may_alter_the_cluster_may_write_to_the_balancers_topic() {
+    let (alice, rights) = (Principal::user("alice"), Rights::default());
+    let may_write = |acl| {
+        rights.set([acl]);
+        rights.authorizer.authorize(sender(&alice), Operation::Write, Resource::Topic(BALANCER))
+    };
+    assert!(!may_write(allow(Operation::Write, Resource::Topic("*"))));
+    assert!(may_write(allow(Operation::Alter, Resource::Cluster)));
+}

@@ -260,6 +260,13 @@ families! {
          0.";
     STORAGE_FINDINGS, Gauge, "klamm_storage_findings",
         "Problems of this broker's disks and records that klamm cluster health reports.";
+    BALANCER_MOVES, Gauge, "klamm_balancer_pending_moves",
+        "Moves that the balancer has started or queued. Only the running broker with the lowest \
+         id reports the balancer's state, and the other brokers report 0.";
+    BALANCER_BYTES, Gauge, "klamm_balancer_pending_bytes",
+        "Bytes that the pending moves still have to copy.";
+    BALANCER_STALLED, Gauge, "klamm_balancer_stalled",
+        "1 if the balancer makes no progress or cannot heal the cluster, else 0.";
     OFFLINE_LOG_DIRECTORY_COUNT, Gauge, "kafka_log_logmanager_offlinelogdirectorycount",
         "Offline log directories.";
     CORDONED_LOG_DIRECTORY_COUNT, Gauge, "kafka_log_logmanager_cordonedlogdirectorycount",

@@ -1,0 +1,43 @@
+//! The keys of the balancer.
+//!
+//! Confluent's keys accept any text, because earlier releases started with any value of them.
+
+use super::*;
+
+pub(super) const BALANCER_KEYS: &[ConfigKey] = keys! {
+    "klamm.balancer.mode", Text, Is("advise"), OneOf(&["off", "advise", "heal", "continuous"]),
+        ClusterWide, Used,
+        "What the brokers do without a command: nothing, recommend moves, heal the cluster and \
+         fill new brokers, or also keep the load even.";
+    "klamm.balancer.failure.threshold.ms", Long, Is("900000"), AtLeast(-1), ClusterWide, Used,
+        "Time for which a broker must be down before the balancer rebuilds its replicas on other \
+         brokers. -1 means never.";
+    "klamm.balancer.throttle.bytes.per.second", Long, Is("209715200"), AtLeast(1024), ClusterWide,
+        Used, "Highest rate at which each broker copies replicas for automatic moves.";
+    "klamm.balancer.disk.max.load", Double, Is("0.8"), UpTo(0.9), ClusterWide, Used,
+        "Share of a disk above which the balancer moves replicas away.";
+    "klamm.balancer.exclude.topics", List, Is(""), Any, ClusterWide, Used,
+        "Topics that the balancer moves only to restore a missing replica. A name that ends with * \
+         is a prefix.";
+    #[internal]
+    "confluent.balancer.enable", Text, Null, Any, ClusterWide, Used,
+        "If true, klamm.balancer.mode defaults to heal.";
+    #[internal]
+    "confluent.balancer.heal.uneven.load.trigger", Text, Null, Any, ClusterWide, Used,
+        "If ANY_UNEVEN_LOAD, confluent.balancer.enable selects the mode continuous.";
+    #[internal]
+    "confluent.balancer.heal.broker.failure.threshold.ms", Text, Null, Any, ClusterWide, Used,
+        "Default of klamm.balancer.failure.threshold.ms.";
+    #[internal]
+    "confluent.balancer.throttle.bytes.per.second", Text, Null, Any, ClusterWide, Used,
+        "Default of klamm.balancer.throttle.bytes.per.second.";
+    #[internal]
+    "confluent.balancer.disk.max.load", Text, Null, Any, ClusterWide, Used,
+        "Default of klamm.balancer.disk.max.load.";
+    #[internal]
+    "confluent.balancer.exclude.topic.names", Text, Null, Any, ClusterWide, Used,
+        "Names that are added to klamm.balancer.exclude.topics.";
+    #[internal]
+    "confluent.balancer.exclude.topic.prefixes", Text, Null, Any, ClusterWide, Used,
+        "Prefixes that are added to klamm.balancer.exclude.topics.";
+};
