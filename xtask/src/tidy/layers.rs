@@ -152,7 +152,8 @@ const LAYERS: &[Layer] = &[
     shell("schema-formats", &["protocol", "java"]),
     shell("schema", &["security", "rest", "client", "schema-formats"]),
     shell("streams", &["protocol", "java", "security", "net", "exposition", "client", "schema"]),
-    shell("inspection", &["protocol", "security", "net", "terminal", "client"]),
+    pure("balance", &["protocol"]),
+    shell("inspection", &["protocol", "java", "security", "net", "terminal", "client", "balance"]),
     shell(
         "cluster-file",
         &[
@@ -227,6 +228,7 @@ const LAYERS: &[Layer] = &[
             "client",
             "exposition",
             "terminal",
+            "balance",
             "inspection",
             "schema",
         ],
@@ -241,6 +243,7 @@ const LAYERS: &[Layer] = &[
             "client",
             "rest",
             "terminal",
+            "balance",
             "inspection",
             "schema",
         ],
