@@ -2,7 +2,7 @@
 //!
 //! Kafka marks only three of these topics as internal, so the others are recognized by their names.
 
-use protocol::topic_names::{REMOTE_LOG_METADATA, is_internal};
+use protocol::topic_names::{BALANCER, REMOTE_LOG_METADATA, is_internal};
 
 const STREAMS_SUFFIXES: [&str; 4] = [
     "-changelog",
@@ -31,7 +31,7 @@ impl TopicOwner {
         let is_of_connect = words.contains(&"connect")
             && words.last().is_some_and(|word| CONNECT_WORDS.contains(word));
         let is_of_mirror_maker = topic.starts_with("mm2-") && topic.ends_with(".internal");
-        if is_internal(topic) || topic == REMOTE_LOG_METADATA {
+        if is_internal(topic) || [REMOTE_LOG_METADATA, BALANCER].contains(&topic) {
             Some(Self::Brokers)
         } else if topic.starts_with("_schemas") {
             Some(Self::SchemaRegistry)

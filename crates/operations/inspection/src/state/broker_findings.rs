@@ -20,20 +20,24 @@ use super::findings::{Finding, Severity};
 const BROKER: i8 = 4;
 const KEY: &str = "klamm.findings";
 const REGISTRY_KEY: &str = "confluent.schema.registry.url";
+const BALANCER_KEY: &str = "klamm.balancer.mode";
 const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 
 /// The report of a broker about itself.
-pub(super) struct Description {
-    pub(super) findings: Vec<Finding>,
-    pub(super) has_schema_registry: bool,
-    pub(super) tier_usage: Option<TierUsage>,
+pub(crate) struct Description {
+    pub(crate) findings: Vec<Finding>,
+    pub(crate) has_schema_registry: bool,
+    pub(crate) has_balancer: bool,
+    pub(crate) tier_usage: Option<TierUsage>,
 }
 
-pub(super) async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
+pub(crate) async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string().into(),
-        configuration_keys: Some(vec![KEY.into(), REGISTRY_KEY.into(), TIER_USAGE_KEY.into()]),
+        configuration_keys: Some(
+            [KEY, REGISTRY_KEY, TIER_USAGE_KEY, BALANCER_KEY].map(Into::into).into(),
+        ),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
     let response = probe.send(address, &request).await?;
@@ -44,12 +48,12 @@ pub(super) async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> R
     let entries = result.configs.iter().filter(|entry| entry.name == KEY);
     let findings = entries.map(|entry| parse(id, entry.value.as_deref()?));
     // A key that is set but unknown has no type.
-    let has_schema_registry =
-        result.configs.iter().any(|it| it.name == REGISTRY_KEY && it.config_type > 0);
+    let knows = |key| result.configs.iter().any(|it| it.name == key && it.config_type > 0);
+    let (has_schema_registry, has_balancer) = (knows(REGISTRY_KEY), knows(BALANCER_KEY));
     let findings = findings.collect::<Option<Vec<_>>>().context("a finding is malformed")?;
     let tier_usage = result.configs.iter().find(|entry| entry.name == TIER_USAGE_KEY);
     let tier_usage = tier_usage.and_then(|entry| TierUsage::parse(entry.value.as_deref()?));
-    Ok(Description { findings, has_schema_registry, tier_usage })
+    Ok(Description { findings, has_schema_registry, has_balancer, tier_usage })
 }
 
 fn parse(broker_id: i32, json: &str) -> Option<Finding> {
