@@ -1,0 +1,313 @@
+//! Decides when a planned move may start, and what a started move needs next. Pure.
+//!
+//! Invariant: each decision uses the current state of the cluster, not the state that was planned
+//! for. A topic that was deleted and created again is recognized by its id.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Reason, Scope};
+use client::TopicPartition;
+use serde::{Deserialize, Serialize};
+
+use super::{Limits, Survey};
+
+/// The most copies that a broker sends or receives at a time.
+const COPY_COUNT_MAX: usize = 5;
+/// The most changes of leaders at a time. Each change makes clients refresh their metadata.
+const ELECTION_COUNT_MAX: usize = 100;
+
+/// A move in the form in which it is stored.
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct Step {
+    /// The id of the order that the step serves.
+    pub order: String,
+    pub topic: String,
+    pub topic_id: String,
+    pub partition: i32,
+    pub from: Vec<i32>,
+    pub to: Vec<i32>,
+    /// The log directory of each replica that is copied, by broker.
+    pub directories: BTreeMap<i32, String>,
+    pub leader: Option<i32>,
+    pub new_leader: Option<i32>,
+    pub size_bytes: u64,
+    /// The name of the reason, and the reason in words.
+    pub reason: String,
+    pub purpose: String,
+    /// The share of a disk that the step's copies must not exceed.
+    pub disk_share: f64,
+    /// True if the step only serves a goal, and must not start while a replica is out of sync.
+    pub is_optional: bool,
+    /// True once the controller has accepted the reassignment.
+    pub is_accepted: bool,
+    pub copied_bytes: u64,
+}
+
+/// The next need of a step that has been stored.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Need {
+    Reassignment,
+    /// The new replicas are still copying.
+    Time,
+    /// The replicas on these brokers are not in their planned directories yet.
+    Directories(Vec<i32>),
+    Election,
+    Nothing,
+    /// The partition is not as the step expects. A broker's metadata may lag behind the controller,
+    /// so the step is given up only if that lasts.
+    Doubt(&'static str),
+}
+
+impl Step {
+    pub fn of(planned: &Move, survey: &Survey, order_id: &str, limits: Limits) -> Self {
+        let directory = |placement: &balance::Placement| {
+            let directories = &survey.cluster.broker(placement.broker)?.directories;
+            Some((placement.broker, directories[placement.copied_to?].path.clone()))
+        };
+        let settings = limits.settings(Scope::All);
+        Self {
+            order: order_id.to_owned(),
+            topic: planned.topic.to_string(),
+            topic_id: survey.topic_ids[&planned.topic].to_string(),
+            partition: planned.partition,
+            from: planned.from.clone(),
+            to: planned.brokers(),
+            directories: planned.to.iter().filter_map(directory).collect(),
+            leader: planned.leader,
+            new_leader: planned.new_leader,
+            size_bytes: planned.size_bytes,
+            reason: planned.reason.name().to_owned(),
+            purpose: planned.reason.to_string(),
+            disk_share: match planned.reason {
+                Reason::MissingReplica => settings.healing_disk_limit,
+                _ => settings.disk_limit,
+            },
+            is_optional: matches!(planned.reason, Reason::Goal(_)),
+            is_accepted: false,
+            copied_bytes: 0,
+        }
+    }
+
+    pub fn name(&self) -> TopicPartition {
+        TopicPartition::new(&self.topic, self.partition)
+    }
+
+    pub fn total_bytes(&self) -> u64 {
+        self.size_bytes * self.directories.len() as u64
+    }
+
+    pub(super) fn is_same_move(&self, other: &Self) -> bool {
+        (&self.topic_id, self.partition, &self.to) == (&other.topic_id, other.partition, &other.to)
+    }
+
+    pub(super) fn is_healing(&self) -> bool {
+        self.reason == Reason::MissingReplica.name()
+    }
+
+    /// Returns the brokers that get a new replica.
+    pub(super) fn added(&self) -> impl Iterator<Item = i32> {
+        self.to.iter().copied().filter(|id| !self.from.contains(id))
+    }
+
+    /// Returns the brokers that send or receive a copy.
+    fn busy_brokers(&self) -> BTreeSet<i32> {
+        let source = self.leader.filter(|_| self.added().next().is_some());
+        self.directories.keys().copied().chain(source).collect()
+    }
+
+    pub(super) fn partition_in<'a>(&self, survey: &'a Survey) -> Option<&'a Partition> {
+        let is_same = survey.topic_ids.get(&*self.topic)?.to_string() == self.topic_id;
+        survey.cluster.partition(&self.topic, self.partition).filter(|_| is_same)
+    }
+
+    /// Returns true if the partition has a leader that responds.
+    pub(super) fn has_source(&self, survey: &Survey) -> bool {
+        let leader = self.partition_in(survey).and_then(|it| survey.cluster.broker(it.leader?));
+        leader.is_some_and(|broker| !broker.directories.is_empty())
+    }
+
+    pub(super) fn need(&self, survey: &Survey) -> Need {
+        let Some(partition) = self.partition_in(survey) else {
+            return Need::Doubt("its topic was deleted");
+        };
+        let (brokers, is_running) =
+            (partition.brokers(), survey.reassignments.contains_key(&self.name()));
+        if brokers != self.to {
+            return match (is_running, brokers == self.from, self.is_accepted) {
+                (false, true, false) => Need::Reassignment,
+                (false, true, true) => Need::Doubt("its reassignment was canceled"),
+                _ => Need::Doubt("someone else has reassigned the partition"),
+            };
+        }
+        if is_running {
+            return Need::Time;
+        }
+        let is_misplaced = |(id, path): &(&i32, &String)| {
+            let directories = survey.cluster.broker(**id).map_or(&[][..], |it| &it.directories);
+            let current = partition.replica(**id).and_then(|it| directories.get(it.directory?));
+            directories.len() > 1 && current.is_none_or(|current| current.path != **path)
+        };
+        let misplaced =
+            Vec::from_iter(self.directories.iter().filter(is_misplaced).map(|it| *it.0));
+        match self.new_leader.filter(|id| *id == self.to[0] && partition.leader != Some(*id)) {
+            _ if !misplaced.is_empty() => Need::Directories(misplaced),
+            Some(id) if partition.is_in_sync(id) => Need::Election,
+            Some(_) => Need::Doubt("its new leader is out of sync"),
+            None => Need::Nothing,
+        }
+    }
+
+    /// Updates the step's size and progress.
+    pub(super) fn measure(&mut self, survey: &Survey) {
+        let Some(partition) = self.partition_in(survey) else { return };
+        self.size_bytes = partition.size_bytes.unwrap_or(self.size_bytes);
+        let copied = |id: &i32| match survey.copies.get(&(self.name(), *id)) {
+            Some(bytes) => self.size_bytes.min(*bytes),
+            None if !self.from.contains(id) && partition.is_in_sync(*id) => self.size_bytes,
+            None => 0,
+        };
+        self.copied_bytes = self.directories.keys().map(copied).sum();
+    }
+
+    /// Returns true if the step is still what the planner would want, and fits beside `active`.
+    fn is_valid(&self, survey: &Survey, active: &[Self]) -> bool {
+        let Some(partition) = self.partition_in(survey) else { return false };
+        let is_healthy = partition.in_sync_count() == partition.replicas.len();
+        let fits = |(id, path): (&i32, &String)| {
+            let Some(broker) = survey.cluster.broker(*id) else { return false };
+            let directory = |path: &String| broker.directories.iter().find(|it| it.path == *path);
+            let Some(target) = directory(path) else { return false };
+            let is_on_volume = |step: &&Self| {
+                step.directories
+                    .get(id)
+                    .and_then(directory)
+                    .is_some_and(|it| it.volume == target.volume)
+            };
+            let outstanding = |step: &Self| {
+                step.size_bytes
+                    .saturating_sub(*survey.copies.get(&(step.name(), *id)).unwrap_or(&0))
+            };
+            let reserved: u64 = active.iter().filter(is_on_volume).map(outstanding).sum();
+            let has_room = broker.volumes[target.volume].is_none_or(|mut space| {
+                space.used_bytes += reserved + self.size_bytes;
+                space.share() <= self.disk_share
+            });
+            broker.state == BrokerState::Live && target.state == DirectoryState::Open && has_room
+        };
+        let may_lead =
+            |id| survey.cluster.broker(id).is_some_and(|it| it.state == BrokerState::Live);
+        partition.brokers() == self.from
+            && (self.new_leader.is_none_or(may_lead) || !self.is_optional)
+            && partition.hold != Hold::All
+            && partition.leader.is_some()
+            && (is_healthy || !self.is_optional)
+            && self.directories.iter().all(fits)
+    }
+}
+
+/// Moves the steps that may start now from the first `count` steps of `queue` to `active`, and
+/// drops the steps that are no longer valid.
+pub(super) fn admit(
+    queue: &mut VecDeque<Step>,
+    count: usize,
+    active: &mut Vec<Step>,
+    survey: &Survey,
+) {
+    let mut waiting = Vec::new();
+    for mut step in queue.drain(..count.min(queue.len())) {
+        step.measure(survey);
+        step.leader = step.partition_in(survey).and_then(|partition| partition.leader);
+        let is_busy = |id: &i32| {
+            active.iter().filter(|other| other.busy_brokers().contains(id)).count()
+                >= COPY_COUNT_MAX
+        };
+        let election_count = active.iter().filter(|other| other.directories.is_empty()).count();
+        if step.busy_brokers().iter().any(is_busy)
+            || step.directories.is_empty() && election_count >= ELECTION_COUNT_MAX
+        {
+            waiting.push(step);
+        } else if step.is_valid(survey, active)
+            && !active.iter().any(|other| other.name() == step.name())
+        {
+            active.push(step);
+        }
+    }
+    waiting.into_iter().rev().for_each(|step| queue.push_front(step));
+}
+
+#[cfg(test)]
+mod tests {
+    use client::admin::Reassignment;
+    use protocol::Uuid;
+
+    use super::*;
+    use crate::balancer::testing::{GIB, name, survey};
+    use crate::balancer::{Order, OrderKey, Task};
+
+    /// Returns the steps that drain broker 1.
+    fn steps(survey: &Survey) -> VecDeque<Step> {
+        let task = Task::Drain { directory: None, earlier_cordon: None };
+        let (key, order) =
+            (OrderKey::Broker(1), Order { id: "a".into(), task, limits: Limits::default() });
+        let mut ordered = survey.clone();
+        ordered.apply_orders(&[(key, order.clone())].into());
+        ordered
+            .plan(key, &order)
+            .moves
+            .iter()
+            .map(|it| Step::of(it, survey, "a", order.limits))
+            .collect()
+    }
+
+    fn admitted(mut queue: VecDeque<Step>, survey: &Survey) -> [usize; 2] {
+        let mut active = Vec::new();
+        admit(&mut queue, usize::MAX, &mut active, survey);
+        [active.len(), queue.len()]
+    }
+
+    #[test]
+    fn a_broker_has_at_most_five_copies_at_a_time() {
+        let survey = survey(&[1, 2, 3], &[&[1][..]; 8]);
+        assert_eq!(admitted(steps(&survey), &survey), [5, 3]);
+    }
+
+    #[test]
+    fn a_step_is_dropped_if_the_cluster_has_changed_since_the_plan() {
+        let planned = survey(&[1, 2], &[&[1], &[1]]);
+        let after = |change: fn(&mut Survey)| {
+            let mut current = planned.clone();
+            change(&mut current);
+            admitted(steps(&planned), &current)
+        };
+        assert_eq!(after(|_| ()), [2, 0]);
+        assert_eq!(after(|it| _ = it.topic_ids.insert("t".into(), Uuid::from_u128(8))), [0, 0]);
+        assert_eq!(after(|it| it.hold(&name(0), Hold::All)), [1, 0]);
+        assert_eq!(after(|it| it.cluster.brokers[1].state = BrokerState::Down), [0, 0]);
+        assert_eq!(
+            after(|it| it.cluster.brokers[1].space_mut(Some(0)).unwrap().used_bytes = 79 * GIB),
+            [1, 0]
+        );
+    }
+
+    #[test]
+    fn a_successor_continues_a_step_from_any_state() {
+        let before = survey(&[1, 2, 3], &[&[1, 2]]);
+        let step = steps(&before).pop_front().unwrap();
+        assert_eq!((&step.to[..], step.need(&before)), (&[3, 2][..], Need::Reassignment));
+        let mut after = survey(&[1, 2, 3], &[&[3, 2]]);
+        assert_eq!(step.need(&after), Need::Nothing);
+        after.cluster.topics[0].partitions[0].leader = Some(2);
+        assert_eq!(step.need(&after), Need::Election);
+        after.reassignments.insert(name(0), Reassignment::default());
+        assert_eq!(step.need(&after), Need::Time);
+    }
+
+    #[test]
+    fn a_reassignment_that_someone_has_canceled_or_replaced_is_not_started_again() {
+        let before = survey(&[1, 2, 3], &[&[1, 2]]);
+        let step = Step { is_accepted: true, ..steps(&before).pop_front().unwrap() };
+        assert!(matches!(step.need(&before), Need::Doubt(_)));
+        assert!(matches!(step.need(&survey(&[1, 2, 3], &[&[1, 3]])), Need::Doubt(_)));
+    }
+}
