@@ -3,7 +3,8 @@
 //! standard Kafka requests through `klamm-client`, so it also works with Apache Kafka.
 //!
 //! Start with the `state` module, which collects the cluster's state. [`reassignment`] and
-//! [`offset_reset`] plan the changes.
+//! [`offset_reset`] plan the changes, and [`balancer`] carries out the plans of the `balance`
+//! crate.
 //!
 //! Invariant: the crate prints nothing. Informational notes go to a writer that the caller
 //! supplies, and warnings go to a [`Warn`] callback.
@@ -11,6 +12,7 @@
 #![forbid(unsafe_code)]
 
 pub mod administration;
+pub mod balancer;
 pub mod connector_secrets;
 pub mod coordinator_log;
 pub mod failure;
@@ -26,6 +28,7 @@ pub mod topic_settings;
 use std::fmt;
 use std::time::Duration;
 
+pub use anyhow::Error;
 pub use state::*;
 
 /// The timeout after which a node is reported as unresponsive.

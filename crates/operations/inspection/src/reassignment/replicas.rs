@@ -34,18 +34,6 @@ pub async fn current(
     Ok(replicas)
 }
 
-/// The brokers of all partitions, including those of internal topics.
-///
-/// # Errors
-/// When the cluster refuses.
-pub(super) async fn of_all_topics(
-    cluster: &Administration,
-) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
-    let topics = cluster.admin.list_topics().await?;
-    let topics: Vec<_> = topics.iter().map(|topic| topic.name.to_string()).collect();
-    current(cluster, &topics.iter().collect_set()).await
-}
-
 /// The brokers of the partitions of topics that must exist.
 ///
 /// # Errors

@@ -13,12 +13,9 @@ use protocol::Collect;
 use terminal::measures::{join, plural};
 
 use crate::administration::Administration;
-
-const LEADER_RATE: &str = "leader.replication.throttled.rate";
-const FOLLOWER_RATE: &str = "follower.replication.throttled.rate";
-const DIRECTORIES_RATE: &str = "replica.alter.log.dirs.io.max.bytes.per.second";
-const LEADER_REPLICAS: &str = "leader.replication.throttled.replicas";
-const FOLLOWER_REPLICAS: &str = "follower.replication.throttled.replicas";
+use crate::balancer::{
+    DIRECTORIES_RATE, FOLLOWER_RATE, FOLLOWER_REPLICAS, LEADER_RATE, LEADER_REPLICAS,
+};
 
 /// The brokers that a partition moves from and to.
 #[derive(Debug, Clone, PartialEq, Eq)]
