@@ -79,6 +79,7 @@ const DELETIONS: Tests = Tests { program: "tier", filter: "deletions::" };
 const AWAY: Tests = Tests { program: "node", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
+const BALANCER: Tests = Tests { program: "inspection", filter: "balancer::automatic::" };
 const WINDOWS: Tests = Tests { program: "replica", filter: "share::" };
 const SHARE_STATE: Tests = Tests { program: "coordinators", filter: "share_state::" };
 pub(super) const TRANSACTION_PATH: Tests =
@@ -433,6 +434,25 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
         "A failover loses a dead letter that was not yet written.").not_simulated(),
     bug("deleted_topic_stops_pruning", "KAFKA-19695", SHARE_STATE,
         "`__share_group_state` grows without limit.").not_simulated(),
+    bug("leaders_hand_over_unreplicated_records", "planned elections", REPLICA,
+        "A planned change of leader loses records that were written with acks=1.").not_simulated(),
+    bug("balancer_heals_at_once", "the balancer", BALANCER,
+        "The replicas of a broker that restarts are copied to other brokers.").not_simulated(),
+    bug("balancer_heals_when_most_brokers_are_down", "the balancer", BALANCER,
+        "A network failure makes the remaining brokers copy all data of the others.")
+        .not_simulated(),
+    bug("balancer_moves_saved_records", "the balancer", BALANCER,
+        "The only copy of committed records is deleted along with its replica.").not_simulated(),
+    bug("balancer_optimizes_while_replicas_lag", "the balancer", BALANCER,
+        "Copies compete with a replica that is catching up.").not_simulated(),
+    bug("balancer_forgets_recent_moves", "the balancer", BALANCER,
+        "An operator's move is undone within hours.").not_simulated(),
+    bug("balancer_starts_where_it_stops", "the balancer", BALANCER,
+        "Each small change of the load causes moves.").not_simulated(),
+    bug("balancer_follows_brief_peaks", "the balancer", BALANCER,
+        "A peak of a few minutes causes moves.").not_simulated(),
+    bug("balancer_has_no_budget", "the balancer", BALANCER,
+        "Balancing can copy all data of a cluster in one day.").not_simulated(),
 ];
 
 const fn bug(

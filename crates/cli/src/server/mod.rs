@@ -4,6 +4,7 @@
 
 mod addresses;
 mod arguments;
+mod balancer;
 mod blocked_workers;
 mod bootstrap_servers;
 mod catching_up;

@@ -23,6 +23,7 @@ use tools::system;
 
 use super::START;
 use super::arguments::{self, Parsed, StartArguments};
+use super::balancer::Balancer;
 use super::consoles::NodeConsole;
 use super::occupants::name_occupant;
 use super::start::{Prepared, Process};
@@ -133,6 +134,7 @@ impl Running<'_> {
         self.presence.publish_condition(conditions.next().await);
         self.presence.publish_ready(&node, &config);
         (self.on_ready)(&config);
+        let balancer = Balancer::start(&node);
         if cfg!(debug_assertions) {
             tracing::info!("{UNOPTIMIZED}");
         }
@@ -173,7 +175,7 @@ impl Running<'_> {
                 }
             }
         };
-        drop(conditions);
+        drop((conditions, balancer));
         self.presence.publish_stopping();
         process::notify_systemd(&[NotifyState::Stopping, NotifyState::Status("shutting down")]);
         match &caught {
