@@ -22,6 +22,10 @@ pub(super) const HEADINGS: &[Heading] = &[
     },
     Heading { title: "node commands", names: &["server *"] },
     Heading {
+        title: "balancing commands",
+        names: &["cluster balance", "cluster decommission", "cluster maintenance"],
+    },
+    Heading {
         title: "test cluster commands",
         names: &["cluster start", "cluster stop", "cluster kill", "cluster add", "cluster status"],
     },

@@ -4,6 +4,7 @@
 
 mod absent;
 mod acls;
+mod balancing;
 mod clients;
 mod cluster;
 mod cluster_state;

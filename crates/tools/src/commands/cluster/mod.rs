@@ -1,6 +1,7 @@
 //! `klamm cluster` (`kafka-cluster`): shows the id of the cluster, its nodes and their APIs, and
 //! unregisters nodes.
 
+pub mod balancing;
 mod endpoints;
 pub mod health;
 mod sole_replicas;
