@@ -48,6 +48,14 @@ pub(crate) struct ApiError {
 }
 
 impl ApiError {
+    /// Converts the error of a function of the crate `inspection`.
+    pub(crate) fn of_inspection(error: inspection::Error) -> Self {
+        match error.downcast_ref::<client::Error>() {
+            Some(error) => Self::from(error.clone()),
+            None => Self::conflict(inspection::failure::words_of(&error)),
+        }
+    }
+
     pub(crate) fn new(status: StatusCode, message: impl Display) -> Self {
         Self { status, message: message.to_string() }
     }

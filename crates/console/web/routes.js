@@ -10,6 +10,7 @@ export const routes = {
   "/topic/config": { section: "/topics", load: () => import("./views/topic-config.js") },
   "/topic/groups": { section: "/topics", load: () => import("./views/groups.js") },
   "/map": { section: "/map", load: () => import("./views/map.js") },
+  "/map/balancer": { section: "/map", load: () => import("./views/balancer.js") },
   "/groups": { section: "/groups", load: () => import("./views/groups.js") },
   "/group": { section: "/groups", load: () => import("./views/group.js") },
   "/group/members": { section: "/groups", load: () => import("./views/group.js") },

@@ -167,6 +167,25 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await tool("topics", "--delete", "--topic", "moved");
 });
 
+test("the balancer previews a plan, and is paused and resumed", async (t) => {
+  await tool("topics", "--create", "--topic", "skewed", "--replica-assignment", "1:2,1:2,1:2,1:2");
+  const page = await open(t, server, "/map");
+  await page.getByRole("link", { name: "Balancer" }).click();
+  await click(page, "Preview a plan");
+  await see(page.getByRole("table", { name: "Planned moves" }), "skewed");
+  await checkAccessibility(page);
+  for (const [label, change] of [
+    ["Pause", "not paused → paused"],
+    ["Resume", "paused → not paused"],
+  ]) {
+    await click(page, label);
+    assert.deepEqual(await preview(page), [`Balancer: ${change}`]);
+    await apply(page);
+  }
+  await see(page, "idle");
+  await tool("topics", "--delete", "--topic", "skewed|_klamm_balancer");
+});
+
 test("a connector is paused, resumed and restarted", async (t) => {
   const [name, file] = ["<b data-injected> 50%?#", `${fixture.scratch}/controlled.txt`];
   await writeFile(file, "");

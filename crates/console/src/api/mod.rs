@@ -4,6 +4,7 @@
 //! would rewrite `..` and `%2F`.
 
 mod acls;
+mod balancer;
 mod changes;
 mod configs;
 mod connectors;
@@ -37,6 +38,8 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/topic", Class::View, topics::describe),
         Route::get("/api/topic/config", Class::View, configs::of_topic),
         Route::get("/api/map", Class::View, replica_map::describe),
+        Route::get("/api/balancer", Class::View, balancer::describe),
+        Route::get("/api/balancer/plan", Class::View, balancer::plan),
         Route::get("/api/groups", Class::View, groups::list),
         Route::get("/api/group", Class::View, groups::describe),
         Route::get("/api/transactions", Class::View, transactions::list),

@@ -6,6 +6,7 @@
 //! - A plan is executed only if its before and after are those that the person has seen.
 
 mod acls;
+mod balancer;
 mod configs;
 mod connector_configs;
 mod connectors;
@@ -44,6 +45,8 @@ pub(crate) enum Change {
     MoveReplicas(replicas::Move),
     CancelMoves { topic: Option<String> },
     ClearThrottles,
+    PauseBalancer,
+    ResumeBalancer,
     Connector { name: String, action: connectors::Action },
     CreateConnector(connector_configs::Edit),
     EditConnector(connector_configs::Edit),
@@ -70,6 +73,8 @@ impl Change {
             Self::MoveReplicas(request) => replicas::start(caller, request).await,
             Self::CancelMoves { topic } => replicas::cancel(caller, topic).await,
             Self::ClearThrottles => replicas::clear_throttles(caller).await,
+            Self::PauseBalancer => balancer::set_paused(caller, true).await,
+            Self::ResumeBalancer => balancer::set_paused(caller, false).await,
             Self::Connector { name, action } => connectors::control(caller, name, action).await,
             Self::CreateConnector(edit) => connector_configs::create(caller, edit).await,
             Self::EditConnector(edit) => connector_configs::edit(caller, edit).await,

@@ -6,7 +6,6 @@ use std::num::{NonZeroU32, NonZeroUsize};
 
 use client::TopicPartition;
 use inspection::administration::Administration;
-use inspection::failure::words_of;
 use inspection::listed_offsets::some_names;
 use inspection::reassignment::{drain, factor, replicas, throttles};
 use protocol::Collect;
@@ -47,22 +46,12 @@ enum Placement {
     Drain(i32),
 }
 
-/// Converts the error of a function of `inspection`.
-macro_rules! converted {
-    ($call:expr) => {
-        $call.await.map_err(|error| match error.downcast_ref::<client::Error>() {
-            Some(error) => ApiError::from(error.clone()),
-            None => ApiError::conflict(words_of(&error)),
-        })
-    };
-}
-
 pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
     let (mut targets, mut preview) = placement.propose(caller, &cluster).await?;
     let topics = targets.keys().map(|it| &it.topic).collect_set();
-    let current = converted!(replicas::current(&cluster, &topics))?;
-    let running = converted!(cluster.reassignments())?;
+    let current = replicas::current(&cluster, &topics).await.map_err(ApiError::of_inspection)?;
+    let running = cluster.reassignments().await.map_err(ApiError::of_inspection)?;
     targets.retain(|partition, target| current.get(partition) != Some(target));
     if targets.is_empty() {
         return match preview.warnings.pop() {
@@ -101,7 +90,9 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
     Ok(preview.executed_by(async move {
         if let Some(rate) = throttle {
             let (now, rate) = ((&running, &current), rate.get().into());
-            converted!(throttles::limit_brokers(&cluster, now, &targets, rate, &mut sink()))?;
+            throttles::limit_brokers(&cluster, now, &targets, rate, &mut sink())
+                .await
+                .map_err(ApiError::of_inspection)?;
         }
         let targets = targets.iter().map(|(key, target)| (key, Some(target.clone()))).collect();
         reassign(&cluster, targets).await
@@ -110,7 +101,7 @@ pub(super) async fn start(caller: &Caller, Move { placement, throttle }: Move) -
 
 pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
-    let running = converted!(cluster.reassignments())?;
+    let running = cluster.reassignments().await.map_err(ApiError::of_inspection)?;
     caller.monitor.refresh().await;
     let topology = caller.monitor.topology().await?;
     let (mut rows, mut targets, mut unclean) = (Vec::new(), Assignment::new(), Vec::new());
@@ -150,10 +141,10 @@ pub(super) async fn cancel(caller: &Caller, topic: Option<String>) -> Result<Pla
 
 pub(super) async fn clear_throttles(caller: &Caller) -> Result<Plan> {
     let cluster = Administration::new(caller.clients.admin.clone(), requests::warn);
-    if !converted!(cluster.reassignments())?.is_empty() {
+    if !cluster.reassignments().await.map_err(ApiError::of_inspection)?.is_empty() {
         return Err(ApiError::conflict("replicas are still moving; wait, or cancel the moves"));
     }
-    let topics = converted!(throttles::topics(&cluster))?;
+    let topics = throttles::topics(&cluster).await.map_err(ApiError::of_inspection)?;
     if topics.is_empty() {
         return Ok(Plan::unneeded("no topic has throttled replicas"));
     }
@@ -161,7 +152,9 @@ pub(super) async fn clear_throttles(caller: &Caller) -> Result<Plan> {
     let command = caller.settings.command(TOOL, &["--clear-throttles"]);
     let mut preview = Preview::new("Remove replication throttles", rows.collect(), command);
     preview.warn("The replication rate limits of all brokers are removed too.");
-    Ok(preview.executed_by(async move { converted!(throttles::clear_all(&cluster, &mut sink())) }))
+    Ok(preview.executed_by(async move {
+        throttles::clear_all(&cluster, &mut sink()).await.map_err(ApiError::of_inspection)
+    }))
 }
 
 impl Placement {
@@ -185,8 +178,9 @@ impl Placement {
                 let arguments = ["--replication-factor", &count.to_string(), "--topic", &topic];
                 preview.command = caller.settings.command(TOOL, &arguments);
                 let (topics, mut notes) = ([topic], Vec::new());
-                let targets =
-                    converted!(factor::proposal(cluster, &topics, count.get(), &mut notes))?;
+                let targets = factor::proposal(cluster, &topics, count.get(), &mut notes)
+                    .await
+                    .map_err(ApiError::of_inspection)?;
                 String::from_utf8_lossy(&notes).lines().for_each(|note| preview.warn(note));
                 targets
             }
@@ -194,7 +188,8 @@ impl Placement {
                 preview.title = format!("Move all replicas off broker {id}");
                 preview.command =
                     caller.settings.command(TOOL, &["--drain-broker", &id.to_string()]);
-                let proposal = converted!(drain::proposal(cluster, &[id]))?;
+                let proposal =
+                    drain::proposal(cluster, &[id]).await.map_err(ApiError::of_inspection)?;
                 if !proposal.sourceless.is_empty() {
                     let names = some_names(&proposal.sourceless);
                     preview.warn(format!("No running broker has a replica of {names} to copy."));

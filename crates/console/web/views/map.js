@@ -35,7 +35,12 @@ export default (page) => {
     topic === null
       ? pageHeader({
           title: "Replica map",
-          actions: [filterBox(page, "Filter topics"), moveReplicasButton(), electLeadersButton()],
+          actions: [
+            filterBox(page, "Filter topics"),
+            h("a", { class: "button", href: "/map/balancer" }, "Balancer"),
+            moveReplicasButton(),
+            electLeadersButton(),
+          ],
         })
       : pageHeader({
           title: text(topic),
