@@ -78,7 +78,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            compare the times to build, test and install fresh clones
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
         [--replicas 1 | --cut | --network | --disks] [--secure] [--idle-partitions N]
-        [--tier] [--queue] [--only TEXT] [--keep]
+        [--tier] [--queue] [--balancer] [--only TEXT] [--keep]
                            have a cluster fail again and again while clients write and read; needs
                            Java 17, Maven, Python 3, Go
   replay --seed N [--steps M] [--count K] [--streams]

@@ -20,6 +20,8 @@ pub(super) struct Options {
     pub(super) has_disk_faults: bool,
     /// Clients and nodes connect with SASL_SSL.
     pub(super) is_secure: bool,
+    /// Runs the balancer in the mode `continuous`, with short waiting times.
+    pub(super) has_balancer: bool,
     /// Adds a share group.
     pub(super) has_queue: bool,
     /// Tiers the clients' topics, and adds outages of the store.
@@ -54,6 +56,7 @@ impl Options {
                 "--network" => options.is_network = true,
                 "--disks" => options.has_disk_faults = true,
                 "--secure" => options.is_secure = true,
+                "--balancer" => options.has_balancer = true,
                 "--queue" => options.has_queue = true,
                 "--tier" => options.has_tier = true,
                 "--faults" => options.faults = number(word, value()?)?,
@@ -82,6 +85,10 @@ impl Options {
         ensure!(
             !options.is_secure || !(options.is_cut || options.is_network),
             "--secure goes with neither --cut nor --network"
+        );
+        ensure!(
+            !options.has_balancer || is_alone && !options.is_network,
+            "--balancer excludes --cut, --disks, --network and --replicas"
         );
         ensure!(!options.has_queue || !options.is_secure, "--queue excludes --secure");
         ensure!(

@@ -22,6 +22,7 @@ use super::tier::Tier;
 
 pub(super) const BROKERS: u16 = 3;
 pub(super) const PARTITIONS: u32 = 6;
+const BALANCER: &str = "klamm.balancer.mode=continuous\nklamm.balancer.failure.threshold.ms=3000\n";
 /// Time between two faults, in which everything works.
 const QUIET: Duration = Duration::from_millis(500);
 
@@ -46,7 +47,8 @@ pub(super) fn run(
     })?;
     let cluster = Cluster::new(program, folder, BROKERS)?;
     let of_tier = if options.has_tier { Tier::new(folder).create()? } else { String::new() };
-    let further = |node| properties(node, options.replicas) + &of_tier;
+    let of_balancer = if options.has_balancer { BALANCER } else { "" };
+    let further = |node| properties(node, options.replicas) + &of_tier + of_balancer;
     let listener = if options.is_secure {
         secure::start(root, &cluster, further)?
     } else {

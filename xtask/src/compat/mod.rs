@@ -148,6 +148,12 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "mirror", work: frameworks::mirror },
     Stage { name: "members", work: frameworks::members },
     Stage { name: "copier", work: frameworks::copier },
+    Stage { name: "balancing", work: |root| run_python(root, "balancing", &["klamm"]) },
+    Stage {
+        name: "balancing-automatic",
+        work: |root| run_python(root, "balancing", &["automatic"]),
+    },
+    Stage { name: "balancing-kafka", work: |root| run_python(root, "balancing", &["kafka"]) },
     Stage { name: "departures", work: frameworks::departures },
     Stage { name: "recovery-long", work: |root| run_python(root, "recovery", &["long"]) },
     Stage { name: "sasl-long", work: security::sasl_long },
