@@ -24,6 +24,7 @@ FAULTS = {
     "KlammUnderMinIsrPartitions": (f"{REPLICAS}underminisrpartitioncount", "0+0", "1+0"),
     "KlammUnderReplicatedPartitions": (f"{REPLICAS}underreplicatedpartitions", "0+0", "1+0"),
     "KlammFencedBrokers": (f"{CONTROLLER}fencedbrokercount", "0+0", "1+0"),
+    "KlammBalancerStalled": ("klamm_balancer_stalled", "0+0", "1+0"),
     "KlammUncleanLeaderElection": ("kafka_controller_controllerstats_uncleanleaderelections_total", "3+0", "3+1"),
     "KlammLogDirectoryOffline": ("kafka_log_logmanager_logdirectoryoffline", "0+0", "1+0"),
     "KlammLogDirectoryFull": ("klamm_log_directory_full", "0+0", "1+0"),

@@ -64,6 +64,14 @@ groups:
           summary: Cluster {{ $labels.job }} has {{ $value }} under-replicated partitions
           description: Restart no other broker. `klamm cluster health` names the brokers that are out of sync.
 
+      - alert: KlammBalancerStalled
+        expr: klamm_balancer_stalled{job=~"klamm.*"} > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: The balancer of cluster {{ $labels.job }} makes no progress or cannot heal the cluster
+          description: Run `klamm cluster health`, which names the cause.
+
       - alert: KlammFencedBrokers
         expr: |-
           max by (namespace, job) (
