@@ -8,6 +8,7 @@ use std::fmt;
 use std::net::IpAddr;
 
 use protocol::mutant;
+use protocol::topic_names::BALANCER;
 
 use super::binding::{AclBinding, Resource};
 use super::kinds::{Operation, PatternType, Permission, ResourceType};
@@ -22,6 +23,22 @@ pub struct Action<'a> {
     pub host: IpAddr,
     pub operation: Operation,
     pub resource: Resource<'a>,
+}
+
+impl Action<'_> {
+    /// Returns the action whose ACLs decide on this action.
+    ///
+    /// The brokers execute the records of the balancer's topic with their own rights. A writer
+    /// therefore needs the permission to reassign partitions, and a wildcard for topics must not do.
+    #[must_use]
+    pub fn effective(self) -> Self {
+        match (self.operation, self.resource) {
+            (Operation::Write, Resource::Topic(BALANCER)) => {
+                Self { operation: Operation::Alter, resource: Resource::Cluster, ..self }
+            }
+            _ => self,
+        }
+    }
 }
 
 /// The reason why an action is allowed or denied.
@@ -90,7 +107,7 @@ impl Policy {
 
     /// Decides on `action`, without allocating.
     pub fn authorize<'a>(&self, acls: &'a AclSet, action: Action<'_>) -> Decision<'a> {
-        let Action { principal, host, operation, resource } = action;
+        let Action { principal, host, operation, resource } = action.effective();
         if self.super_users.contains(principal) {
             return Decision::SuperUser;
         }

@@ -30,7 +30,6 @@ use audit::AuditLog;
 use metadata::image::AclsImage;
 use net::request_context::{Principal, RequestContext};
 use protocol::ids::Offset;
-use protocol::topic_names::BALANCER;
 use protocol::{ApiKey, mutant};
 use security::acl::{Action, Decision, Policy};
 use std::net::IpAddr;
@@ -108,6 +107,9 @@ impl Authorizer {
             let is_allowed = decision.is_some_and(Decision::is_allowed);
             (is_allowed, (!is_allowed || audits_allowed).then(|| audit::reason(decision)))
         });
+        let Sender { principal, host, .. } = sender;
+        let Action { operation, resource, .. } =
+            Action { principal, host, operation, resource }.effective();
         match reason {
             Some(reason) if is_allowed => audit::log_allowed(sender, operation, resource, &reason),
             Some(reason) => self.audit.log_denied(sender, operation, resource, &reason),
@@ -181,12 +183,6 @@ impl Authorizer {
         let Some(policy) = self.policy.as_ref().filter(|it| !it.super_users.contains(principal))
         else {
             return read(Some(Decision::SuperUser));
-        };
-        // The brokers execute the records of the balancer's topic with their own rights, so a
-        // writer needs the permission to reassign partitions. A wildcard for topics must not do.
-        let (operation, resource) = match (operation, resource) {
-            (Operation::Write, Resource::Topic(BALANCER)) => (Operation::Alter, Resource::Cluster),
-            asked => asked,
         };
         let (acls, action) = (self.acls.borrow(), Action { principal, host, operation, resource });
         let decision = acls.as_ref().map(|acls| policy.authorize(acls.image.set(), action));

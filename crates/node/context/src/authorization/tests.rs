@@ -3,6 +3,7 @@
 use super::*;
 use crate::testing::acls::{Rights, allow, deny};
 use crate::testing::log::CapturedLog;
+use protocol::topic_names::BALANCER;
 
 fn sender(principal: &Principal) -> Sender<'_> {
     Sender { principal, host: [10, 0, 0, 7].into(), api_key: ApiKey::Produce }

@@ -253,7 +253,7 @@ fn deciding_action<'a>(action: Action<'a>, policy: &Policy, acls: &AclSet) -> Ac
     if creates_topic && policy.authorize(acls, on_cluster).is_allowed() {
         on_cluster
     } else {
-        action
+        action.effective()
     }
 }
 
