@@ -16,6 +16,7 @@ use std::time::Instant;
 use anyhow::Result;
 use rustix::process::{Pid, Signal};
 use serde_json::{Value, json};
+use terminal::json_line::Object;
 use terminal::output::Output;
 use tools::system;
 
@@ -59,7 +60,8 @@ pub(crate) fn find(process_name: &str) -> Result<Vec<RunningNode>> {
     Ok(found)
 }
 
-/// Prints a node that is ready now: as an object like the status, or this text.
+/// Prints the text that says that a process is ready. In JSON, prints the status of a node, and for
+/// any other server the lines of the text with the pid.
 ///
 /// # Errors
 /// When it cannot be written.
@@ -70,7 +72,10 @@ pub(crate) fn print_ready(pid: Pid, text: &str, out: &mut dyn Output) -> io::Res
     };
     match (&node, out.objects()) {
         (Some(node), Some(objects)) => objects.print_lines(json_line(node).as_bytes())?,
-        _ => out.write_all(text.as_bytes())?,
+        (None, Some(objects)) => text.lines().try_for_each(|line| {
+            objects.print(Object::new().with("message", line).with("pid", pid.as_raw_pid()))
+        })?,
+        (_, None) => out.write_all(text.as_bytes())?,
     }
     out.flush()
 }
