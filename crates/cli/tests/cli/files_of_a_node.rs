@@ -33,8 +33,8 @@ fn files_are_verified_beside_a_node_and_after_its_end() {
         cluster.directory.klamm(&arguments)
     };
     let told = verify("--topic full --verbose").succeeded();
-    assert!(told.contains("klamm-data/full-0: 1 segments, "), "{told}");
-    assert!(told.contains("Checked 1 partitions, 1 segments, "), "{told}");
+    assert!(told.contains("klamm-data/full-0: 1 segment, "), "{told}");
+    assert!(told.contains("Checked 1 partition, 1 segment, "), "{told}");
     assert!(told.ends_with(": no problems found.\n"), "{told}");
     assert!(verify("").succeeded().ends_with(": no problems found.\n"));
     let Cluster { directory, node } = cluster;

@@ -6,6 +6,7 @@ use storage::disk::DiskError;
 use storage::log::verification::Verified;
 
 use terminal::json_line::Object;
+use terminal::measures::count_of;
 
 /// Findings in all log directories.
 #[derive(Debug, Default)]
@@ -89,17 +90,14 @@ impl Report {
         for FaultRow { path, what, .. } in &self.faults {
             text.push_str(&format!("{path}: {what}\n"));
         }
-        let Sums { segment_count, batch_count, size_bytes } = self.sums();
-        let outcome = match (self.faults.len(), self.fault_in_records_count()) {
-            (0, _) => "no problems found".to_owned(),
-            (faults, 0) => format!("{faults} faults, none in records"),
-            (faults, in_records) => format!("{faults} faults, {in_records} of them in records"),
+        let faults = count_of(self.faults.len(), "fault");
+        let outcome = match self.fault_in_records_count() {
+            _ if self.faults.is_empty() => "no problems found".to_owned(),
+            0 => format!("{faults}, none in records"),
+            in_records => format!("{faults}, {in_records} of them in records"),
         };
-        text.push_str(&format!(
-            "Checked {} partitions, {segment_count} segments, {batch_count} batches, {size_bytes} \
-             bytes: {outcome}.\n",
-            self.partitions.len(),
-        ));
+        let partitions = count_of(self.partitions.len(), "partition");
+        text.push_str(&format!("Checked {partitions}, {}: {outcome}.\n", self.sums().text()));
         text
     }
 
@@ -134,17 +132,25 @@ impl Report {
     }
 }
 
+impl Sums {
+    fn text(&self) -> String {
+        let Self { segment_count, batch_count, size_bytes } = *self;
+        let batches = if batch_count == 1 { "batch" } else { "batches" };
+        let segments = count_of(segment_count, "segment");
+        format!("{segments}, {batch_count} {batches}, {size_bytes} bytes")
+    }
+}
+
 impl PartitionRow {
     fn line(&self) -> String {
-        let Self { directory, segment_count, batch_count, size_bytes, unfinished_bytes } = self;
+        let Self { ref directory, segment_count, batch_count, size_bytes, unfinished_bytes } =
+            *self;
         let unfinished = match unfinished_bytes {
             0 => String::new(),
             bytes => format!(", the last {bytes} of them an incomplete batch"),
         };
-        format!(
-            "{directory}: {segment_count} segments, {batch_count} batches, {size_bytes} \
-             bytes{unfinished}\n"
-        )
+        let sums = Sums { segment_count, batch_count, size_bytes }.text();
+        format!("{directory}: {sums}{unfinished}\n")
     }
 
     fn object(&self) -> Object {
@@ -196,7 +202,7 @@ mod tests {
         let mut report = Report::default();
         report.add_fault("/d/t-0/x.index".to_owned(), "bad".to_owned(), false);
         assert!(report.text(false).contains("/d/t-0/x.index: bad\n"));
-        assert!(report.text(false).ends_with(": 1 faults, none in records.\n"));
+        assert!(report.text(false).ends_with(": 1 fault, none in records.\n"));
         report.add_fault("/d/t-0/x.log".to_owned(), "worse".to_owned(), true);
         assert!(report.text(false).ends_with(": 2 faults, 1 of them in records.\n"));
         assert!(!report.is_sound());
