@@ -42,6 +42,16 @@ impl Node {
 }
 
 #[test]
+fn the_last_of_many_updates_of_one_feature_wins() {
+    let mut node = Node::with_brokers(1);
+    // Each of these updates would be refused, because it is an upgrade to a lower level.
+    let mut updates = vec![to(SHARE_VERSION, 0, Upgrade); 100_000];
+    updates.push(to(SHARE_VERSION, 0, SafeDowngrade));
+    node.update_features(&updates).unwrap();
+    assert_eq!(node.level(SHARE_VERSION), 0);
+}
+
+#[test]
 fn a_feature_goes_down_when_that_is_said_and_up_again() {
     let mut node = Node::with_brokers(1);
     let refused = node.refusal(to(SHARE_VERSION, 0, Upgrade));
