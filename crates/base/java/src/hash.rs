@@ -11,6 +11,17 @@ pub fn string(text: &str) -> i32 {
     polynomial(0, text.encode_utf16().map(i32::from))
 }
 
+/// Returns the partition of a coordinator's topic that has a key, such as a group's id. Kafka takes
+/// the absolute value of the hash code, and 0 for the one code that has no absolute value.
+///
+/// # Panics
+/// When `partition_count` is not positive.
+#[must_use]
+pub fn partition_for(key: &str, partition_count: i32) -> i32 {
+    assert!(partition_count > 0, "a topic has at least one partition, not {partition_count}");
+    string(key).checked_abs().unwrap_or(0) % partition_count
+}
+
 /// As `Long.hashCode`.
 pub const fn long(number: i64) -> i32 {
     (number ^ (number >> 32)) as i32

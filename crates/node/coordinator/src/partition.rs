@@ -1,16 +1,6 @@
 //! The partition of `__consumer_offsets` that has a group.
 
-/// The partition of a group: the absolute value of Java's `String.hashCode` modulo the count.
-///
-/// Java hashes UTF-16 units, and Kafka takes 0 for the one value that has no absolute value.
-///
-/// # Panics
-/// When `partition_count` is not positive.
-#[must_use]
-pub fn partition_for(group_id: &str, partition_count: i32) -> i32 {
-    assert!(partition_count > 0, "a topic has at least one partition, not {partition_count}");
-    java::hash::string(group_id).checked_abs().unwrap_or(0) % partition_count
-}
+pub use java::hash::partition_for;
 
 #[cfg(test)]
 mod tests {
