@@ -441,6 +441,8 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("balancer_heals_when_most_brokers_are_down", "the balancer", BALANCER,
         "A network failure makes the remaining brokers copy all data of the others.")
         .not_simulated(),
+    bug("balancer_lowers_replication_factors", "the balancer", BALANCER,
+        "A missing replica that fits on no other broker is given up.").not_simulated(),
     bug("balancer_moves_saved_records", "the balancer", BALANCER,
         "The only copy of committed records is deleted along with its replica.").not_simulated(),
     bug("balancer_optimizes_while_replicas_lag", "the balancer", BALANCER,

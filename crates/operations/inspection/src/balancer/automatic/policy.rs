@@ -196,6 +196,7 @@ impl Policy {
     fn permitted(&self, plan: Plan, is_wanted: impl Fn(&Move) -> bool) -> Vec<Move> {
         let is_permitted = |planned: &Move| {
             let is_shrinking = planned.to.len() < planned.from.len();
+            mutant!(balancer_lowers_replication_factors: is_shrinking = false);
             planned.wave == 0 && !self.loses_records(planned) && !is_shrinking && is_wanted(planned)
         };
         plan.moves.into_iter().filter(is_permitted).take(STEP_COUNT_MAX).collect()

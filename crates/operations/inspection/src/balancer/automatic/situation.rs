@@ -64,6 +64,14 @@ impl Situation<'_> {
     pub(super) fn plan(&self, scope: Scope, tolerance: Option<f64>) -> Plan {
         let mut settings = self.settings.limits.settings(scope);
         settings.tolerance = tolerance.unwrap_or(settings.tolerance);
+        mutant!(balancer_lowers_replication_factors {
+            let mut cluster = self.survey.cluster.clone();
+            let live_count = self.brokers(|state| state != BrokerState::Lost).len();
+            for partition in cluster.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
+                partition.new_factor = Some(partition.replicas.len().min(live_count));
+            }
+            return balance::plan(cluster, &settings);
+        });
         balance::plan(self.survey.cluster.clone(), &settings)
     }
 

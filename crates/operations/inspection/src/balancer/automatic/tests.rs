@@ -160,6 +160,14 @@ fn an_outage_of_most_brokers_is_only_reported_and_does_not_count() {
 }
 
 #[test]
+fn a_replica_that_fits_on_no_other_broker_is_reported_and_stays_assigned() {
+    let mut model = Model::of(Mode::Continuous, survey(&[1, 2, 3], &[&[1, 2, 3]]));
+    model.set_running(3, false);
+    assert_eq!((model.run(HOUR), model.count_on(3)), (vec![], 1));
+    assert!(model.problems[0].contains("t-0"), "{:?}", model.problems);
+}
+
+#[test]
 fn a_failed_directory_does_not_wait_but_saved_records_stay() {
     let mut model = Model::of(Mode::Heal, survey(&[1, 2, 3], &[&[1, 2], &[1, 2]]));
     model.survey.cluster.brokers[1].directories[0].state = DirectoryState::Failed;
