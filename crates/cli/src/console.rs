@@ -51,11 +51,8 @@ pub(crate) const CONTROL: Control = Control {
     operand: "",
 };
 
-const BOOTSTRAP_SERVER: OptionSpec = OptionSpec::optional(
-    "bootstrap-server",
-    "HOST:PORT",
-    "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
-);
+const BOOTSTRAP_SERVER: OptionSpec =
+    OptionSpec::optional("bootstrap-server", "HOST:PORT", local::SERVERS_OPTION.help);
 const SHARED_LOGIN: OptionSpec = OptionSpec::flag(
     "shared-login",
     "Give everyone the SASL login of --command-config. By default, people sign in with their own \

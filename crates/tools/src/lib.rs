@@ -19,6 +19,7 @@ pub mod node_files;
 pub mod omitted;
 mod producing;
 pub mod profiles;
+mod progress_line;
 pub mod schemas;
 pub mod short;
 mod single_value;

@@ -12,6 +12,7 @@ use anyhow::Result;
 use broker::node::Node;
 use broker::node_context::NodeContext;
 use client::Admin;
+use config::BalancerMode;
 use context::findings::{Finding, RaisedFinding};
 use context::telemetry::{Exposition, families};
 use inspection::administration::Administration;
@@ -118,11 +119,11 @@ impl Host for Shared {
         let (image, own) = (&published.image, &config.config().balancer);
         let (broker_id, is_running) =
             (self.node.identity.node_id, !self.is_stopped.load(Ordering::Relaxed));
-        let mode = match own.mode.as_str() {
-            "continuous" => Mode::Continuous,
-            "heal" => Mode::Heal,
-            "advise" if image.cluster().brokers().nth(1).is_some() => Mode::Advise,
-            _ => Mode::Off,
+        let mode = match own.mode {
+            BalancerMode::Continuous => Mode::Continuous,
+            BalancerMode::Heal => Mode::Heal,
+            BalancerMode::Advise if image.cluster().brokers().nth(1).is_some() => Mode::Advise,
+            BalancerMode::Advise | BalancerMode::Off => Mode::Off,
         };
         let (rate_max, disk_share) = (own.bytes_per_second, own.disk_share);
         let settings = Settings {
@@ -166,6 +167,7 @@ impl Host for Shared {
 
     fn log(&self, event: Event<'_>) {
         match event {
+            Event::Started(step) => info!("the balancer is moving {}", step.describe()),
             Event::Ended(past) => info!("the balancer {past}"),
             Event::Warning(warning) => info!("the balancer has a problem: {warning}"),
             Event::State(_) => {}

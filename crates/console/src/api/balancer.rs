@@ -5,7 +5,7 @@ use std::time::Duration;
 use axum::Json;
 use balance::Move;
 use inspection::administration::Administration;
-use inspection::balancer::{Limits, Order, OrderKey, State, Survey, Task};
+use inspection::balancer::{Limits, Order, OrderKey, Survey, Task};
 use serde_json::{Value, json};
 
 use crate::error::{ApiError, Result};
@@ -17,7 +17,7 @@ const SAMPLE_SECONDS: u64 = 3;
 const MOVE_COUNT_MAX: usize = 500;
 
 pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
-    let state = State::read(&caller.clients.admin).await.map_err(ApiError::of_inspection)?;
+    let state = caller.clients.balancer.state().await.map_err(ApiError::of_inspection)?;
     let order = |(key, order): (&OrderKey, &Order)| {
         let outcome = state.outcome(order);
         let problems = outcome.map_or(&[][..], |outcome| &outcome.problems);
@@ -29,7 +29,6 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
         "state": state.activity(),
         "pendingCount": pending_count,
         "pendingBytes": pending_bytes,
-        "bytesPerSecond": state.progress.bytes_per_second,
         "orders": Vec::from_iter(state.orders.iter().map(order)),
         "current": state.progress.steps,
         "past": Vec::from_iter(state.progress.history.iter().rev()),
@@ -43,7 +42,8 @@ pub(super) async fn plan(caller: Caller) -> Result<Json<Value>> {
     let surveyed = Survey::with_rates(&cluster, Duration::from_secs(SAMPLE_SECONDS)).await;
     let mut survey = surveyed.map_err(ApiError::of_inspection)?;
     survey.require_complete().map_err(ApiError::of_inspection)?;
-    survey.apply_orders(&State::read(admin).await.map_err(ApiError::of_inspection)?.orders);
+    let state = caller.clients.balancer.state().await.map_err(ApiError::of_inspection)?;
+    survey.apply_orders(&state.orders);
     let task = Task::Balance { only_leaders: false, excluded_topics: [].into(), sample_seconds: 0 };
     let order = Order::new(admin.cluster(), task, Limits::default());
     // Planning a large cluster takes seconds.

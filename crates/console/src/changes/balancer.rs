@@ -1,15 +1,15 @@
 //! Pauses and resumes the balancer.
 
-use inspection::balancer::{State, Store};
+use std::sync::Arc;
 
 use super::plan::{Difference, Plan, Preview};
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 
 pub(super) async fn set_paused(caller: &Caller, is_paused: bool) -> Result<Plan> {
-    let admin = caller.clients.admin.clone();
+    let balancer = Arc::clone(&caller.clients.balancer);
     let word = |is_paused| if is_paused { "paused" } else { "not paused" };
-    if State::read(&admin).await.map_err(ApiError::of_inspection)?.is_paused == is_paused {
+    if balancer.state().await.map_err(ApiError::of_inspection)?.is_paused == is_paused {
         return Ok(Plan::unneeded(format!("the balancer is {}", word(is_paused))));
     }
     let (title, option) = if is_paused {
@@ -25,7 +25,7 @@ pub(super) async fn set_paused(caller: &Caller, is_paused: bool) -> Result<Plan>
             .warn("Started moves complete. No further move starts, not even to heal the cluster.");
     }
     Ok(preview.executed_by(async move {
-        let store = Store::open_or_create(&admin).await.map_err(ApiError::of_inspection)?;
+        let store = balancer.created().await.map_err(ApiError::of_inspection)?;
         store.set_paused(is_paused).await.map_err(ApiError::of_inspection)
     }))
 }

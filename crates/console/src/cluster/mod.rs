@@ -15,12 +15,14 @@ pub(crate) mod topics;
 pub(crate) mod transactions;
 
 use std::fmt::Display;
+use std::sync::Arc;
 use std::time::Duration;
 
 use client::admin::AclOperation;
 use client::probe::Probe;
 use client::{Address, Admin, Cluster};
 use inspection::SILENCE;
+use inspection::balancer::SharedStore;
 use protocol::generated::{DescribeClusterRequest, MetadataRequest};
 use serde::Serialize;
 use tokio::time::sleep;
@@ -43,6 +45,7 @@ pub(crate) struct Clients {
     pub cluster: Cluster,
     pub admin: Admin,
     pub probe: Probe,
+    pub balancer: Arc<SharedStore>,
     /// Uses the connections of the pages.
     liveness: Probe,
 }
@@ -56,9 +59,11 @@ pub(crate) struct Gap {
 
 impl Clients {
     pub(crate) fn new(cluster: &Cluster) -> client::Result<Self> {
+        let admin = Admin::new(cluster)?.with_timeout(CALL_TIMEOUT);
         Ok(Self {
             cluster: cluster.clone(),
-            admin: Admin::new(cluster)?.with_timeout(CALL_TIMEOUT),
+            balancer: Arc::new(SharedStore::new(&admin)),
+            admin,
             probe: Probe::new(cluster, SILENCE),
             liveness: Probe::new(cluster, SILENCE),
         })

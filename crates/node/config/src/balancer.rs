@@ -13,10 +13,18 @@ const THROTTLE: &str = "klamm.balancer.throttle.bytes.per.second";
 const DISK_LOAD: &str = "klamm.balancer.disk.max.load";
 const DISK_LOAD_MAX: f64 = 0.9;
 
+/// The values of `klamm.balancer.mode`.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum BalancerMode {
+    Off,
+    Advise,
+    Heal,
+    Continuous,
+}
+
 #[derive(Debug, Clone, PartialEq)]
 pub struct BalancerSettings {
-    /// A value of `klamm.balancer.mode`.
-    pub mode: String,
+    pub mode: BalancerMode,
     /// True if the mode comes from Confluent's keys. Confluent's own balancer may then still run.
     pub is_mode_inherited: bool,
     pub failure_threshold_ms: Option<u64>,
@@ -33,10 +41,15 @@ impl BalancerSettings {
                 .is_some_and(|it| it.eq_ignore_ascii_case(value))
         };
         let is_mode_inherited = is("enable", "true");
-        let mode = match (is_mode_inherited, is("heal.uneven.load.trigger", "ANY_UNEVEN_LOAD")) {
-            (true, true) => "continuous".to_owned(),
-            (true, false) => "heal".to_owned(),
-            (false, _) => settings.text(MODE)?.unwrap_or_default(),
+        let mode = match settings.text(MODE)?.as_deref() {
+            _ if is_mode_inherited && is("heal.uneven.load.trigger", "ANY_UNEVEN_LOAD") => {
+                BalancerMode::Continuous
+            }
+            _ if is_mode_inherited => BalancerMode::Heal,
+            Some("continuous") => BalancerMode::Continuous,
+            Some("heal") => BalancerMode::Heal,
+            Some("advise") => BalancerMode::Advise,
+            _ => BalancerMode::Off,
         };
         let threshold_ms = inherited(settings, THRESHOLD, "heal.broker.failure.threshold.ms");
         let threshold_ms: i64 = threshold_ms.unwrap_or(settings.number(THRESHOLD)?);

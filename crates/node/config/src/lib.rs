@@ -76,7 +76,7 @@ pub use self::security::{
     KerberosConfig, ListenerTls, OAuthConfig, SecuredListener, SecurityConfig,
 };
 pub use ::security::text_file::{MalformedUtf16, to_utf8};
-pub use balancer::BalancerSettings;
+pub use balancer::{BalancerMode, BalancerSettings};
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;
 pub use client_keys::unknown_topic_key_message;

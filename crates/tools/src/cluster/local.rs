@@ -11,9 +11,18 @@ use std::sync::OnceLock;
 use anyhow::{Result, bail};
 use client::cluster::parse_addresses;
 use client::{Address, Properties};
+use terminal::arguments::OptionSpec;
 
 /// The address of a node with the default configuration.
 pub const DEFAULT_SERVERS: &str = "127.0.0.1:9092";
+
+/// The option `--bootstrap-server` of the commands that use [`servers_unless_given`].
+pub const SERVERS_OPTION: OptionSpec = OptionSpec {
+    short: Some('b'),
+    is_required: false,
+    help: "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
+    ..OptionSpec::BOOTSTRAP_SERVER
+};
 
 static FIND: OnceLock<fn() -> Vec<LocalBroker>> = OnceLock::new();
 

@@ -17,6 +17,7 @@ use client::{ErrorKind, Properties, TopicPartition};
 use protocol::Collect;
 use tokio::time::{Instant, sleep, timeout};
 
+use super::handover::{CATCH_UP_TIME_MAX, NOTICE_TIME};
 use super::memory::Memory;
 use super::steps::{Need, admit};
 use super::throttle::Wanted;
@@ -31,8 +32,6 @@ const ROUND_TIME_MIN: Duration = Duration::from_millis(25);
 const ROUND_TIME_MAX: Duration = Duration::from_secs(1);
 /// The time after which the progress is stored again, as a sign of life.
 const SAVE_INTERVAL_MS: u64 = 2000;
-/// The time that a leader gets to let its successor catch up, before the successor is elected.
-const HANDOVER_TIME: Duration = Duration::from_millis(500);
 /// The time for which a broker's metadata may lag behind the controller.
 const DOUBT_TIME: Duration = Duration::from_secs(10);
 /// The time without a copied byte after which a step gets another target.
@@ -47,6 +46,8 @@ const PLAN_COUNT_MAX: usize = 4;
 /// Something that the executor has done or noticed.
 #[derive(Debug)]
 pub enum Event<'a> {
+    /// The watcher has started a reassignment that no executor follows.
+    Started(&'a PastStep),
     /// A step was completed or given up. A later plan may move its partition again.
     Ended(&'a PastStep),
     Warning(String),
@@ -166,6 +167,7 @@ impl<'a> Executor<'a> {
             (self.progress, self.memory.throttled) = (state.progress.clone(), None);
             self.queue.retain(|step| !state.progress.has_begun(&step.order));
             self.memory.plan_counts.clear();
+            self.memory.queued_automatic = None;
         }
         let before = self.progress.outcomes.clone();
         self.follow_automatic_order(&state);
@@ -198,7 +200,8 @@ impl<'a> Executor<'a> {
     fn follow_automatic_order(&mut self, state: &State) {
         let Some(Order { id, task: Task::Steps(listed), .. }) = state.automatic() else { return };
         let outcome = self.progress.outcomes.entry(id.clone()).or_default();
-        if outcome.is_complete || self.memory.plan_counts.insert(id.clone(), 1).is_some() {
+        let is_queued = self.memory.queued_automatic.replace(id.clone()).as_ref() == Some(id);
+        if outcome.is_complete || is_queued {
             let mut left = self.queue.iter().chain(&self.progress.steps);
             outcome.is_complete = left.all(|step| step.order != *id);
             outcome.avoided.clone_from(&self.memory.avoided);
@@ -271,7 +274,7 @@ impl<'a> Executor<'a> {
             let unchanged_for = self.memory.watch(&step, &need);
             let failure = match &need {
                 Need::Nothing => None,
-                Need::Reassignment | Need::Election if !is_open(&step.order) => {
+                Need::Detour(_) | Need::Reassignment | Need::Election if !is_open(&step.order) => {
                     Some("its order was canceled")
                 }
                 Need::Time | Need::Directories(_)
@@ -297,8 +300,8 @@ impl<'a> Executor<'a> {
                     Some("it has made no progress for two minutes")
                 }
                 Need::Doubt(reason) if unchanged_for > DOUBT_TIME => Some(*reason),
-                Need::Election if unchanged_for > DOUBT_TIME => {
-                    Some("its new leader was not elected")
+                Need::Election if unchanged_for > CATCH_UP_TIME_MAX => {
+                    Some("its new leader has not caught up, or was not elected")
                 }
                 _ => continue,
             };
@@ -391,8 +394,12 @@ impl<'a> Executor<'a> {
                         .insert(step.name(), step.to.clone());
                     step.added().filter(has_choice).collect()
                 }
+                Need::Detour(replicas) => {
+                    targets[0].insert(step.name(), replicas);
+                    continue;
+                }
                 Need::Directories(brokers) => brokers,
-                Need::Election if unchanged_for < HANDOVER_TIME => continue,
+                Need::Election if unchanged_for < NOTICE_TIME => continue,
                 Need::Election => {
                     elections.push(step.name());
                     continue;
@@ -403,6 +410,7 @@ impl<'a> Executor<'a> {
                 brokers.into_iter().map(|id| ((id, step.name()), step.directories[&id].clone())),
             );
         }
+        let elections = self.memory.handovers.caught_up(&self.cluster.admin, &elections).await;
         self.check_lease()?;
         // The next round repeats a request for a directory or an election that has failed.
         let _ = self.cluster.admin.alter_replica_log_dirs(&paths).await;
@@ -433,7 +441,10 @@ impl<'a> Executor<'a> {
                 // The controller may have accepted a request that has timed out.
                 Some(exception) if exception.class == "TimeoutException" => {}
                 Some(exception) => self.end_step(index, Some(&exception.message)),
-                None => self.progress.steps[index].is_accepted |= targets.contains_key(&name),
+                None => {
+                    let step = &mut self.progress.steps[index];
+                    step.is_accepted |= targets.get(&name) == Some(&step.to);
+                }
             }
         }
         Ok(())

@@ -8,6 +8,7 @@ use client::TopicPartition;
 use protocol::health_checks;
 use tokio::time::Instant;
 
+use super::handover::Handovers;
 use super::steps::Need;
 use super::throttle::Wanted;
 use super::throttle_rate::{Condition, ThrottleRate};
@@ -32,6 +33,9 @@ pub(super) struct Memory {
     pub(super) avoided: BTreeSet<i32>,
     /// The number of plans for each order, by the order's id.
     pub(super) plan_counts: BTreeMap<String, usize>,
+    /// The id of the automatic order whose steps have been queued.
+    pub(super) queued_automatic: Option<String>,
+    pub(super) handovers: Handovers,
     /// The time at which each order last had to wait for something else.
     pub(super) waiting: BTreeMap<OrderKey, Instant>,
     pub(super) rate: ThrottleRate,

@@ -12,9 +12,11 @@
 
 pub mod automatic;
 mod executor;
+mod handover;
 mod memory;
 mod orders;
 mod rates;
+mod shared_store;
 mod steps;
 mod store;
 mod survey;
@@ -26,6 +28,7 @@ mod throttle_rate;
 pub use executor::{Event, Executor};
 pub use orders::{Limits, Order, OrderKey, Orders, Task};
 pub use protocol::topic_names::BALANCER as TOPIC;
+pub use shared_store::SharedStore;
 pub use steps::Step;
 pub use store::{Outcome, PastStep, Progress, State, Store};
 pub use survey::Survey;

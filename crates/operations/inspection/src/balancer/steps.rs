@@ -47,6 +47,8 @@ pub struct Step {
 /// The next need of a step that has been stored.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Need {
+    /// The replicas must first get this order. See [`Step::detour`].
+    Detour(Vec<i32>),
     Reassignment,
     /// The new replicas are still copying.
     Time,
@@ -127,12 +129,34 @@ impl Step {
         leader.is_some_and(|broker| !broker.directories.is_empty())
     }
 
+    /// A leader prepares for an election only if its partition gets a *new* preferred leader. If
+    /// the step elects the existing preferred leader, returns an intermediate order of the replicas
+    /// that prefers the current leader.
+    fn detour(&self) -> Option<Vec<i32>> {
+        let is_return = self.new_leader.is_some_and(|id| [self.from[0], self.to[0]] == [id, id]);
+        let is_reordering = self.added().next().is_none() && self.from.len() == self.to.len();
+        let leader = self.leader.filter(|id| is_return && is_reordering && *id != self.to[0])?;
+        let mut replicas = self.from.clone();
+        replicas.sort_by_key(|id| *id != leader);
+        Some(replicas)
+    }
+
     pub(super) fn need(&self, survey: &Survey) -> Need {
         let Some(partition) = self.partition_in(survey) else {
             return Need::Doubt("its topic was deleted");
         };
         let (brokers, is_running) =
             (partition.brokers(), survey.reassignments.contains_key(&self.name()));
+        if let Some(detour) = self.detour().filter(|_| !self.is_accepted && !is_running) {
+            if brokers == detour {
+                return Need::Reassignment;
+            }
+            let prepares =
+                partition.leader == self.leader && survey.with_balancer.contains(&detour[0]);
+            if brokers == self.from && prepares {
+                return Need::Detour(detour);
+            }
+        }
         if brokers != self.to {
             return match (is_running, brokers == self.from, self.is_accepted) {
                 (false, true, false) => Need::Reassignment,
@@ -151,8 +175,8 @@ impl Step {
         let misplaced =
             Vec::from_iter(self.directories.iter().filter(is_misplaced).map(|it| *it.0));
         match self.new_leader.filter(|id| *id == self.to[0] && partition.leader != Some(*id)) {
-            _ if !misplaced.is_empty() => Need::Directories(misplaced),
             Some(id) if partition.is_in_sync(id) => Need::Election,
+            _ if !misplaced.is_empty() => Need::Directories(misplaced),
             Some(_) => Need::Doubt("its new leader is out of sync"),
             None => Need::Nothing,
         }
@@ -301,6 +325,26 @@ mod tests {
         assert_eq!(step.need(&after), Need::Election);
         after.reassignments.insert(name(0), Reassignment::default());
         assert_eq!(step.need(&after), Need::Time);
+    }
+
+    #[test]
+    fn a_klamm_leader_is_told_of_the_return_to_the_preferred_leader() {
+        let led_by_2 = |replicas: &[i32]| {
+            let mut survey = survey(&[1, 2, 3], &[replicas]);
+            survey.cluster.topics[0].partitions[0].leader = Some(2);
+            Survey { with_balancer: [2].into(), ..survey }
+        };
+        let before = led_by_2(&[1, 2]);
+        let mut step = steps(&before).pop_front().unwrap();
+        (step.to, step.new_leader, step.directories) = (vec![1, 2], Some(1), [].into());
+        assert_eq!(step.need(&before), Need::Detour(vec![2, 1]));
+        assert_eq!(
+            step.need(&Survey { with_balancer: [].into(), ..before.clone() }),
+            Need::Election
+        );
+        assert_eq!(step.need(&led_by_2(&[2, 1])), Need::Reassignment);
+        step.is_accepted = true;
+        assert_eq!(step.need(&before), Need::Election);
     }
 
     #[test]

@@ -8,29 +8,25 @@
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fmt;
 use std::sync::{Arc, Mutex};
-use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use client::admin::NewTopic;
 use client::state_topic::{Claim, StateTopic, TopicFollower};
 use client::{Admin, Consumer, ConsumerRecord, Producer, Properties, Record, TopicPartition};
+use protocol::Uuid;
 use protocol::sync::lock;
-use protocol::{ErrorCode, Uuid};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use terminal::measures::join;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::automatic::Ledger;
-use super::orders::OWN_FACTOR;
 use super::throttle::Throttles;
 use super::{Order, OrderKey, Orders, Step, TOPIC};
 use crate::TOOL_TIMEOUT;
 
 const VERSION: u64 = 1;
 const HISTORY_LENGTH: usize = 50;
-const CREATION_BACKOFF: Duration = Duration::from_millis(100);
 
 #[derive(Debug, Clone, Default)]
 pub struct State {
@@ -129,13 +125,18 @@ impl PastStep {
         let Step { topic, partition, from, to, reason, purpose, .. } = step;
         Self { ended_ms, topic, partition, from, to, bytes, reason, purpose, failure }
     }
+
+    /// Returns the partition, its replicas before and after, and the purpose.
+    pub fn describe(&self) -> String {
+        let Self { topic, partition, purpose, .. } = self;
+        let (from, to) = (join(&self.from), join(&self.to));
+        format!("{topic}-{partition} from {from} to {to}, to {purpose}")
+    }
 }
 
 impl fmt::Display for PastStep {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { topic, partition, purpose, .. } = self;
-        let (from, to) = (join(&self.from), join(&self.to));
-        let what = format!("{topic}-{partition} from {from} to {to}, to {purpose}");
+        let what = self.describe();
         match &self.failure {
             Some(failure) => write!(formatter, "gave up moving {what}: {failure}"),
             None => write!(formatter, "moved {what}"),
@@ -144,14 +145,6 @@ impl fmt::Display for PastStep {
 }
 
 impl State {
-    /// Reads the stored state, which is empty if the balancer has never had an order.
-    ///
-    /// # Errors
-    /// When the topic cannot be read.
-    pub async fn read(admin: &Admin) -> Result<Self> {
-        Store::open(admin).await?.map_or_else(|| Ok(Self::default()), |store| store.state())
-    }
-
     /// Returns `paused`, `idle` or `working`.
     pub fn activity(&self) -> &'static str {
         match (self.is_paused, self.is_idle()) {
@@ -224,19 +217,9 @@ fn record(key: &Key, value: Option<impl Serialize>) -> Record {
 }
 
 impl Store {
-    /// Reads the topic. Returns `None` if the balancer has never had an order.
-    ///
-    /// # Errors
-    /// When the topic cannot be read.
-    pub async fn open(admin: &Admin) -> Result<Option<Self>> {
+    /// Reads the topic, which has this id.
+    pub(super) async fn open(admin: &Admin, id: Uuid) -> Result<Self> {
         admin.cluster().disable_auto_creation([TOPIC.to_owned()]);
-        let described = admin.describe_topics(&[TOPIC]).await.into_values().next();
-        let topic = match described.context("the response is empty")? {
-            Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {
-                return Ok(None);
-            }
-            topic => topic.with_context(|| format!("describe the topic {TOPIC}"))?,
-        };
         admin.cluster().refresh(&[TOPIC]).await?;
         let properties = [("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")];
         let consumer = Consumer::new(admin.cluster(), &Properties::from_iter(properties))?;
@@ -257,41 +240,9 @@ impl Store {
             vec![TopicPartition::new(TOPIC, 0)],
             replay,
         )?;
-        let store = Self { id: topic.id, follower, state };
+        let store = Self { id, follower, state };
         store.catch_up().await?;
-        Ok(Some(store))
-    }
-
-    /// Reads the topic, and first creates the topic if it does not exist.
-    ///
-    /// # Errors
-    /// When the topic cannot be created or read.
-    pub async fn open_or_create(admin: &Admin) -> Result<Self> {
-        if let Some(store) = Self::open(admin).await? {
-            return Ok(store);
-        }
-        let factor = admin.describe_cluster().await?.nodes.len().min(OWN_FACTOR);
-        let topic = NewTopic::new(TOPIC, 1, factor as i16)
-            .with_config("cleanup.policy", "compact")
-            .with_config("segment.bytes", (2 << 20).to_string())
-            .with_config("min.insync.replicas", factor.div_ceil(2).to_string());
-        for (_, created) in admin.create_topics(&[topic]).await {
-            match created {
-                Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {}
-                created => created.with_context(|| format!("create the topic {TOPIC}"))?,
-            }
-        }
-        let opening = async {
-            loop {
-                match Self::open(admin).await? {
-                    Some(store) => return Ok(store),
-                    None => sleep(CREATION_BACKOFF).await,
-                }
-            }
-        };
-        timeout(TOOL_TIMEOUT, opening)
-            .await
-            .with_context(|| format!("wait for the topic {TOPIC}"))?
+        Ok(store)
     }
 
     /// Returns the state that has been read so far.
@@ -348,7 +299,7 @@ impl Store {
         self.catch_up().await
     }
 
-    async fn catch_up(&self) -> Result<()> {
+    pub(super) async fn catch_up(&self) -> Result<()> {
         let read = timeout(TOOL_TIMEOUT, self.follower.read_to_end()).await;
         ensure!(read.is_ok(), "the topic {TOPIC} is unavailable; `klamm cluster health` shows why");
         read?.with_context(|| format!("read the topic {TOPIC}"))?;

@@ -3,7 +3,6 @@
 //! Invariant: interrupting the wait changes nothing in the cluster.
 
 use std::collections::BTreeMap;
-use std::io;
 use std::time::Duration;
 
 use anyhow::Result;
@@ -16,12 +15,12 @@ use protocol::{Backoff, Collect};
 use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::Output;
-use terminal::words::WIDTH;
 use tokio::time::{Instant, sleep};
 
 use super::directories::directories_of;
 use super::plan::Plan;
 use super::progress::{Estimate, Meter, sample};
+use crate::progress_line::ProgressLine;
 
 /// The backoff between polls.
 const BACKOFF: Backoff = Backoff::from_millis(100, 2_000);
@@ -45,7 +44,7 @@ pub(super) async fn until_over(
     plan: Option<&Plan>,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let mut meter = Meter::default();
+    let (mut meter, mut progress) = (Meter::default(), ProgressLine::default());
     let mut poll_count = 0;
     let mut reported: Option<Instant> = None;
     loop {
@@ -57,15 +56,13 @@ pub(super) async fn until_over(
         let estimate = meter.record(Instant::now(), sample);
         if out.is_terminal() || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
             reported = Some(Instant::now());
-            report(remaining.partition_count, &estimate, out)?;
+            let (object, line) = report(remaining.partition_count, &estimate);
+            progress.print(object, &line, out)?;
         }
         poll_count += 1;
         sleep(BACKOFF.delay(poll_count)).await;
     }
-    if out.is_terminal() && reported.is_some() {
-        write!(out, "\r{:1$}\r", "", WIDTH - 1)?;
-    }
-    Ok(())
+    Ok(progress.clear(out)?)
 }
 
 /// The partitions of a finished plan whose replicas differ from it, as after a cancellation.
@@ -123,7 +120,7 @@ impl Remaining {
     }
 }
 
-fn report(partition_count: usize, estimate: &Estimate, out: &mut dyn Output) -> io::Result<()> {
+fn report(partition_count: usize, estimate: &Estimate) -> (Object, String) {
     let object = Object::new()
         .with("remainingPartitionCount", partition_count)
         .with("copiedBytes", estimate.transfer.copied_bytes)
@@ -131,9 +128,5 @@ fn report(partition_count: usize, estimate: &Estimate, out: &mut dyn Output) -> 
         .with("bytesPerSecond", estimate.bytes_per_second)
         .with("secondsLeft", estimate.seconds_left);
     let line = format!("{} to go: {}", count_of(partition_count, "partition"), estimate.text());
-    let is_terminal = out.is_terminal();
-    out.rows([object], || {
-        if is_terminal { format!("\r{line:0$.0$}", WIDTH - 1) } else { format!("{line}\n") }
-    })?;
-    out.flush()
+    (object, line)
 }

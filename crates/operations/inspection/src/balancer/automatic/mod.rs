@@ -12,14 +12,14 @@ mod policy;
 mod situation;
 mod watcher;
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::Result;
-use client::state_topic::StateTopic;
 use protocol::Uuid;
 use tokio::time::sleep;
 
-use super::{Event, Executor, Limits, State, Store};
+use super::{Event, Executor, Limits, SharedStore, State, Store};
 use crate::administration::Administration;
 use crate::failure::without_classes;
 pub(super) use ledger::Ledger;
@@ -132,11 +132,12 @@ pub async fn run(cluster: &Administration, host: &dyn Host) -> Result<()> {
             sleep(TICK).await;
         }
     };
+    let store = SharedStore::new(&cluster.admin);
     let result = tokio::select! {
         biased;
         () = until_changed => Ok(()),
-        result = Watcher::run(cluster, host) => result,
-        result = execute(cluster, host) => result,
+        result = Watcher::run(cluster, &store, host) => result,
+        result = execute(cluster, &store, host) => result,
     };
     host.publish(&Status::default());
     result
@@ -144,14 +145,14 @@ pub async fn run(cluster: &Administration, host: &dyn Host) -> Result<()> {
 
 /// Runs an executor whenever an order is open, or this broker's throttle has not been restored.
 /// Returns only the errors that would repeat.
-async fn execute(cluster: &Administration, host: &dyn Host) -> Result<()> {
-    let (id, mut store) = (host.view().broker_id, None);
+async fn execute(cluster: &Administration, store: &SharedStore, host: &dyn Host) -> Result<()> {
+    let id = host.view().broker_id;
     let is_done =
         |state: &State| state.is_idle() && !state.progress.throttles.brokers().contains(&id);
     loop {
         let executed = async {
-            if let Some(store) = opened(&mut store, cluster, &host.view()).await? {
-                Executor::new(cluster, store, &mut |event| host.log(event)).run(is_done).await?;
+            if let Some(store) = opened(store, &host.view()).await? {
+                Executor::new(cluster, &store, &mut |event| host.log(event)).run(is_done).await?;
             }
             anyhow::Ok(())
         };
@@ -166,16 +167,10 @@ async fn execute(cluster: &Administration, host: &dyn Host) -> Result<()> {
     }
 }
 
-/// Returns the store, and first opens the store if its topic has appeared.
-async fn opened<'a>(
-    store: &'a mut Option<Store>,
-    cluster: &Administration,
-    view: &View,
-) -> Result<Option<&'a Store>> {
-    if view.topic_id.is_some() && store.as_ref().map(StateTopic::id) != view.topic_id {
-        *store = Store::open(&cluster.admin).await?;
-    }
-    Ok(store.as_ref())
+/// Returns the store, and first opens the store if its topic has appeared. The watcher may have
+/// created the topic before the broker's view has it.
+async fn opened(store: &SharedStore, view: &View) -> Result<Option<Arc<Store>>> {
+    if view.topic_id.is_some() { store.open(view.topic_id).await } else { Ok(store.opened()) }
 }
 
 #[cfg(test)]

@@ -17,7 +17,7 @@ use crate::administration::Administration;
 use crate::balancer::executor::is_final;
 use crate::balancer::rates::Samples;
 use crate::balancer::{
-    Event, GROUP, Order, OrderKey, PastStep, State, Step, Store, Survey, TOPIC, Task,
+    Event, GROUP, Order, OrderKey, PastStep, SharedStore, State, Step, Store, Survey, TOPIC, Task,
 };
 use crate::failure::without_classes;
 
@@ -30,7 +30,7 @@ const SURVEY_TIME_MAX: Duration = Duration::from_secs(40);
 pub(super) struct Watcher<'a> {
     cluster: &'a Administration,
     host: &'a dyn Host,
-    store: Option<Store>,
+    store: &'a SharedStore,
     policy: Option<Policy>,
     /// True if the policy has begun with the stored ledger.
     is_loaded: bool,
@@ -45,12 +45,16 @@ pub(super) struct Watcher<'a> {
 
 impl<'a> Watcher<'a> {
     /// Watches whenever the broker is the watcher. Returns only the errors that would repeat.
-    pub(super) async fn run(cluster: &'a Administration, host: &'a dyn Host) -> Result<()> {
+    pub(super) async fn run(
+        cluster: &'a Administration,
+        store: &'a SharedStore,
+        host: &'a dyn Host,
+    ) -> Result<()> {
         let mut watcher = None;
         loop {
             let view = host.view();
             if view.is_watcher {
-                watcher.get_or_insert_with(|| Self::new(cluster, host)).tick(&view).await?;
+                watcher.get_or_insert_with(|| Self::new(cluster, store, host)).tick(&view).await?;
             } else if watcher.take().is_some() {
                 host.publish(&Status::default());
             }
@@ -58,8 +62,8 @@ impl<'a> Watcher<'a> {
         }
     }
 
-    fn new(cluster: &'a Administration, host: &'a dyn Host) -> Self {
-        let (store, policy, is_loaded, surveyed_at, failing_since, baselines, seen, status) =
+    fn new(cluster: &'a Administration, store: &'a SharedStore, host: &'a dyn Host) -> Self {
+        let (policy, is_loaded, surveyed_at, failing_since, baselines, seen, status) =
             Default::default();
         Self {
             cluster,
@@ -81,8 +85,7 @@ impl<'a> Watcher<'a> {
         let is_due = self.surveyed_at.is_none_or(|at| at.elapsed() >= settings.interval())
             // A long healing takes several orders, and must not pause between them.
             || self.status.pending_count > 0 && state.is_idle()
-            || settings.mode < Mode::Heal && has_own_order
-            || view.topic_id.is_some() && self.store.is_none() && self.failing_since.is_none();
+            || settings.mode < Mode::Heal && has_own_order;
         if is_due {
             match self.survey(view).await {
                 Ok(()) => self.failing_since = None,
@@ -115,14 +118,14 @@ impl<'a> Watcher<'a> {
     }
 
     fn state(&self) -> State {
-        self.store.as_ref().and_then(|store| store.state().ok()).unwrap_or_default()
+        self.store.opened().and_then(|store| store.state().ok()).unwrap_or_default()
     }
 
     async fn survey(&mut self, view: &View) -> Result<()> {
         let mut settings = view.settings.clone();
         let elapsed = self.surveyed_at.replace(Instant::now()).map(|at| at.elapsed());
         let elapsed = elapsed.unwrap_or_default().min(settings.interval() + SURVEY_TIME_MAX);
-        let opening = opened(&mut self.store, self.cluster, view).await.map(drop);
+        let opening = opened(self.store, view).await.map(drop);
         if settings.mode == Mode::Off {
             (self.policy, self.status) = Default::default();
             return opening.and(self.order(Vec::new(), &settings).await);
@@ -132,7 +135,8 @@ impl<'a> Watcher<'a> {
             self.add_rates(&mut survey, &settings).await;
         }
         // Read the state after the survey, so that the state has every step that the survey shows.
-        let state = self.store.as_ref().map(Store::state).transpose()?.unwrap_or_default();
+        let state =
+            self.store.opened().as_deref().map(Store::state).transpose()?.unwrap_or_default();
         let is_mixed = survey.with_balancer.len() < survey.cluster.brokers.len();
         if settings.needs_all_brokers && is_mixed && state.ledger.is_none() {
             settings.mode = Mode::Advise;
@@ -155,7 +159,7 @@ impl<'a> Watcher<'a> {
             self.order(steps, &settings).await?;
         }
         if let Some(ledger) = ledger {
-            self.created().await?.set_ledger(&ledger).await?;
+            self.store.created().await?.set_ledger(&ledger).await?;
             self.is_loaded = true;
         }
         Ok(())
@@ -195,29 +199,24 @@ impl<'a> Watcher<'a> {
                 self.cluster.reassign([(&name, Some(step.to.clone()))], changes_factor).await;
             let failure = failed.values().next().map(|exception| &*exception.message);
             let now_ms = self.cluster.admin.cluster().wall_ms();
-            self.host.log(Event::Ended(&PastStep::of(step, failure, now_ms)));
+            let past = &PastStep::of(step, failure, now_ms);
+            self.host.log(if failure.is_some() {
+                Event::Ended(past)
+            } else {
+                Event::Started(past)
+            });
         }
     }
 
     /// Replaces the automatic order with these steps.
-    async fn order(&mut self, steps: Vec<Step>, settings: &Settings) -> Result<()> {
+    async fn order(&self, steps: Vec<Step>, settings: &Settings) -> Result<()> {
         let is_empty = steps.is_empty();
         if is_empty && self.state().automatic().is_none() {
             return Ok(());
         }
         let order = Order::new(self.cluster.admin.cluster(), Task::Steps(steps), settings.limits);
-        self.created()
-            .await?
-            .set_order(OrderKey::Automatic, Some(&order).filter(|_| !is_empty))
-            .await
-    }
-
-    async fn created(&mut self) -> Result<&Store> {
-        let store = match self.store.take() {
-            Some(store) => store,
-            None => Store::open_or_create(&self.cluster.admin).await?,
-        };
-        Ok(self.store.insert(store))
+        let store = self.store.created().await?;
+        store.set_order(OrderKey::Automatic, Some(&order).filter(|_| !is_empty)).await
     }
 }
 
@@ -225,5 +224,5 @@ impl<'a> Watcher<'a> {
 fn own_partitions(survey: &Survey) -> [(&'static str, i32); 2] {
     let offsets = survey.cluster.topics.iter().find(|topic| &*topic.name == CONSUMER_OFFSETS);
     let count = offsets.map_or(1, |topic| topic.partitions.len() as i32);
-    [(TOPIC, 0), (CONSUMER_OFFSETS, java::hash::string(GROUP).checked_abs().unwrap_or(0) % count)]
+    [(TOPIC, 0), (CONSUMER_OFFSETS, java::hash::partition_for(GROUP, count))]
 }

@@ -94,7 +94,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     cluster::run(async {
         let session = arguments.connect().await?;
         match control {
-            Some("status") => Ok(status::print(&session.state().await?, out)?),
+            Some("status") => Ok(status::print(&session.store.state().await?, out)?),
             Some("cancel") => cancel(&session, out).await,
             Some(control) => set_paused(&session, control == "pause", out).await,
             None => balance(&session, &arguments, (limits, seconds), out).await,
@@ -124,7 +124,7 @@ async fn balance(
     {
         bail!("exclude the topic '{unknown}': there is no such topic");
     }
-    let state = match session.state().await {
+    let state = match session.store.state().await {
         Err(error) if !values.has("execute") => {
             cluster::warn(format_args!(
                 "the plan ignores any decommission or maintenance: {error:#}"
@@ -158,7 +158,7 @@ async fn balance(
     let earlier =
         state.orders.get(&OrderKey::Cluster).filter(|it| is_continuing && it.task == order.task);
     let order = Order { id: earlier.map_or(order.id, |it| it.id.clone()), ..order };
-    let store = session.store().await?;
+    let store = session.store.created().await?;
     store.set_order(OrderKey::Cluster, Some(&order)).await?;
     let outcome =
         session.complete(&store, (OrderKey::Cluster, &order), Some((&plan, &survey)), out).await?;
@@ -166,11 +166,13 @@ async fn balance(
 }
 
 async fn cancel(session: &Session, out: &mut dyn Output) -> Result<()> {
-    let state = session.state().await?;
+    let state = session.store.state().await?;
     let order = state.orders.get(&OrderKey::Cluster).filter(|order| !state.is_settled(&order.id));
     match (order, state.open_orders().next()) {
         (Some(order), _) => {
-            session.withdraw(&session.store().await?, (OrderKey::Cluster, order), out).await?;
+            session
+                .withdraw(&*session.store.created().await?, (OrderKey::Cluster, order), out)
+                .await?;
             Ok(say("canceled", "Canceled the balancing. The moves that were complete stay.", out)?)
         }
         (None, Some((OrderKey::Automatic, _))) => {
@@ -187,16 +189,15 @@ async fn cancel(session: &Session, out: &mut dyn Output) -> Result<()> {
         (None, None) if state.is_idle() => Ok(say("canceled", "There is nothing to cancel.", out)?),
         // An earlier cancellation was interrupted.
         (None, None) => {
-            let order = session.order(Task::Steps(Vec::new()), Limits::default());
-            session.settle(&session.store().await?, &order, None, out).await?;
+            session.settle(&*session.store.created().await?, &State::is_idle, None, out).await?;
             Ok(say("canceled", "Completed an earlier cancellation.", out)?)
         }
     }
 }
 
 async fn set_paused(session: &Session, is_paused: bool, out: &mut dyn Output) -> Result<()> {
-    if is_paused || session.state().await?.is_paused {
-        session.store().await?.set_paused(is_paused).await?;
+    if is_paused || session.store.state().await?.is_paused {
+        session.store.created().await?.set_paused(is_paused).await?;
     }
     Ok(match is_paused {
         true => say(

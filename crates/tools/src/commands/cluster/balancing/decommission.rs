@@ -13,6 +13,7 @@ use balance::{BrokerState, Cause, Partition, Plan};
 use client::CoordinatorKind;
 use client::admin::{ConfigOp, ConfigResource, ConfigSource};
 use inspection::balancer::{GROUP, Limits, Order, OrderKey, Store, Survey, Task};
+use inspection::failure::without_classes;
 use inspection::quorum::{Quorum, QuorumState};
 use protocol::{Collect, ErrorCode, Uuid};
 use terminal::arguments::OptionSpec;
@@ -67,6 +68,7 @@ const FEWER_RACKS: OptionSpec =
 
 const CORDON: &str = "cordoned.log.dirs";
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
+const POLLS_PER_SURVEY: u32 = 15;
 
 struct Decommission<'a> {
     session: &'a Session,
@@ -107,7 +109,8 @@ impl Decommission<'_> {
         let mut risks = Vec::from_iter(quorum.map(|it| check_vote(&it, id)).transpose()?.flatten());
         // The executor's group needs the topic of offsets, whose replicas count in the plan.
         self.wait_for_coordinator().await?;
-        let (mut survey, mut orders) = (self.survey().await?, self.session.state().await?.orders);
+        let (mut survey, mut orders) =
+            (self.survey().await?, self.session.store.state().await?.orders);
         let order = self.order(orders.get(&key), &survey).await?;
         let earlier = orders.insert(key, order.clone());
         survey.apply_orders(&orders);
@@ -115,7 +118,7 @@ impl Decommission<'_> {
         check_plan(&plan, &survey, arguments.values.has(FEWER_RACKS.long))?;
         risks.extend(plan_report::risks(&self.session.cluster, &plan, &survey, self.limits).await);
         confirm(&risks, &arguments.values)?;
-        let store = self.session.store().await?;
+        let store = self.session.store.created().await?;
         store.set_order(key, Some(&order)).await?;
         if let Err(error) = self.cordon(&order, &survey).await {
             store.set_order(key, earlier.as_ref()).await?;
@@ -148,9 +151,7 @@ impl Decommission<'_> {
             }
             out.heading("Waiting until the broker has stopped")?;
             out.flush()?;
-            while self.drain_again(&store, &order, out).await?.running.contains(&id) {
-                sleep(POLL_INTERVAL).await;
-            }
+            self.wait_for_stop(&store, &order, out).await?;
             // A controller with controller.quorum.auto.join.enable has become a voter again.
             self.remove_vote(out).await?;
         }
@@ -238,7 +239,7 @@ impl Decommission<'_> {
             }
         };
         let order = self.session.order(Task::Drain { directory, earlier_cordon }, self.limits);
-        let state = self.session.state().await?;
+        let state = self.session.store.state().await?;
         let open = earlier.filter(|it| it.task == order.task && state.outcome(it).is_none());
         Ok(Order { id: open.map_or(order.id, |it| it.id.clone()), ..order })
     }
@@ -253,8 +254,7 @@ impl Decommission<'_> {
     ) -> Result<Survey> {
         let key = OrderKey::Broker(self.id);
         loop {
-            let is_wanted = store.state()?.orders.get(&key).is_some_and(|it| it.task == order.task);
-            ensure!(is_wanted, "someone has canceled the decommission of broker {}", self.id);
+            self.require_order(store, order)?;
             let survey = self.survey().await?;
             if !self.has_replicas(&survey) {
                 self.require_all_topics(&survey).await?;
@@ -266,6 +266,33 @@ impl Decommission<'_> {
             let problems = self.session.complete(store, (key, &again), None, out).await?.problems;
             ensure!(problems.is_empty(), "{}", problems.join("\n"));
         }
+    }
+
+    /// Waits until the broker has stopped. A cluster without cordons may give the broker new
+    /// replicas meanwhile, so the whole cluster is surveyed from time to time, and at the end.
+    async fn wait_for_stop(
+        &self,
+        store: &Store,
+        order: &Order,
+        out: &mut dyn Output,
+    ) -> Result<()> {
+        while self.drain_again(store, order, out).await?.running.contains(&self.id) {
+            for _ in 0..POLLS_PER_SURVEY {
+                sleep(POLL_INTERVAL).await;
+                self.require_order(store, order)?;
+                if !self.session.cluster.node_ids().await?.contains(&self.id) {
+                    break;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    fn require_order(&self, store: &Store, order: &Order) -> Result<()> {
+        let stored = store.state()?.orders.remove(&OrderKey::Broker(self.id));
+        let is_wanted = stored.is_some_and(|stored| stored.task == order.task);
+        ensure!(is_wanted, "someone has canceled the decommission of broker {}", self.id);
+        Ok(())
     }
 
     /// A broker may still list the log of a topic that has just been deleted, so ask twice.
@@ -396,20 +423,21 @@ impl Decommission<'_> {
 
     async fn cancel(&self, out: &mut dyn Output) -> Result<()> {
         let (id, key) = (self.id, OrderKey::Broker(self.id));
-        let order = self.session.state().await?.orders.remove(&key);
+        let order = self.session.store.state().await?.orders.remove(&key);
         let Some(order) = order.filter(|order| matches!(order.task, Task::Drain { .. })) else {
             return Ok(say("canceled", &format!("Broker {id} is not being decommissioned."), out)?);
         };
         // Lift the cordon first, because the controller refuses to return replicas to a cordoned
         // broker.
-        if self.session.cluster.node_ids().await?.contains(&id) {
-            self.lift_cordon(&order).await?;
-        } else {
+        if !self.session.cluster.node_ids().await?.contains(&id) {
             cluster::warn(format_args!(
                 "broker {id} is down; when it runs again, check its dynamic {CORDON}"
             ));
+        } else if let Err(error) = self.lift_cordon(&order).await {
+            let error = without_classes(&error);
+            cluster::warn(format_args!("{error}; lift the cordon with `klamm configs`"));
         }
-        self.session.withdraw(&self.session.store().await?, (key, &order), out).await?;
+        self.session.withdraw(&*self.session.store.created().await?, (key, &order), out).await?;
         Ok(say("canceled", &format!("Canceled the order to {}.", order.describe(key)), out)?)
     }
 }

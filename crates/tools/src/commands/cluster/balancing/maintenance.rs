@@ -57,7 +57,7 @@ async fn begin(
 ) -> Result<()> {
     let (key, mut survey) = (OrderKey::Broker(id), Survey::of_all(&session.cluster).await?);
     ensure!(survey.cluster.broker(id).is_some(), "broker {id} is not registered");
-    let (mut orders, mut led) = (session.state().await?.orders, survey.preferring(id));
+    let (mut orders, mut led) = (session.store.state().await?.orders, survey.preferring(id));
     match orders.remove(&key).map(|order| order.task) {
         Some(Task::Maintain { led: earlier } | Task::Return { led: earlier }) => {
             for (topic, indexes) in earlier {
@@ -81,7 +81,7 @@ async fn begin(
         &plan_report::risks(&session.cluster, &plan, &survey, order.limits).await,
         &arguments.values,
     )?;
-    let store = session.store().await?;
+    let store = session.store.created().await?;
     store.set_order(key, Some(&order)).await?;
     let outcome = session.complete(&store, (key, &order), Some((&plan, &survey)), out).await?;
     let end = session.command("maintenance", &format!("--id {id} --end"));
@@ -95,7 +95,7 @@ async fn begin(
 
 async fn end(session: &Session, id: i32, out: &mut dyn Output) -> Result<()> {
     let key = OrderKey::Broker(id);
-    let task = session.state().await?.orders.remove(&key).map(|order| order.task);
+    let task = session.store.state().await?.orders.remove(&key).map(|order| order.task);
     let Some(Task::Maintain { led } | Task::Return { led }) = task else {
         return Ok(say("ended", &format!("Broker {id} is not in maintenance."), out)?);
     };
@@ -107,7 +107,7 @@ async fn end(session: &Session, id: i32, out: &mut dyn Output) -> Result<()> {
         session.command("decommission", &format!("--id {id}"))
     );
     let (order, store) =
-        (session.order(Task::Return { led }, Limits::default()), session.store().await?);
+        (session.order(Task::Return { led }, Limits::default()), session.store.created().await?);
     store.set_order(key, Some(&order)).await?;
     let outcome = session.complete(&store, (key, &order), None, out).await?;
     store.set_order(key, None).await?;

@@ -17,7 +17,7 @@ use ::balance::Plan;
 use anyhow::{Result, anyhow, bail, ensure};
 use inspection::administration::Administration;
 use inspection::balancer::{
-    Event, Executor, Limits, Order, OrderKey, Outcome, State, Store, Survey,
+    Event, Executor, Limits, Order, OrderKey, Outcome, SharedStore, State, Store, Survey,
 };
 use inspection::failure::without_classes;
 use terminal::arguments::argparse::Subcommand;
@@ -25,17 +25,12 @@ use terminal::arguments::{OptionSpec, UsageError, Values};
 use terminal::json_line::Object;
 use terminal::measures::{bytes, count_of, id_list, parse_bytes};
 use terminal::output::Output;
-use terminal::words::WIDTH;
 use tokio::time::Instant;
 
 use crate::cluster::{self, Bootstrap, FirstCall, local};
+use crate::progress_line::ProgressLine;
 
-const SERVER: OptionSpec = OptionSpec {
-    short: Some('b'),
-    is_required: false,
-    help: "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
-    ..OptionSpec::BOOTSTRAP_SERVER
-};
+const SERVER: OptionSpec = local::SERVERS_OPTION;
 const CONFIG: OptionSpec = OptionSpec::COMMAND_CONFIG.with_short('c');
 const ID: OptionSpec = OptionSpec::required("id", "ID", "The id of the broker.").with_short('i');
 const THROTTLE: OptionSpec = OptionSpec::optional(
@@ -68,6 +63,7 @@ struct Arguments<'a> {
 /// A command's connection to a cluster.
 struct Session {
     cluster: Administration,
+    store: SharedStore,
     /// The options that connect a suggested command to the same cluster.
     connection: String,
 }
@@ -76,7 +72,7 @@ struct Session {
 struct Reporter<'a> {
     out: &'a mut dyn Output,
     reported_at: Instant,
-    has_open_line: bool,
+    line: ProgressLine,
 }
 
 impl Arguments<'_> {
@@ -135,20 +131,12 @@ impl Arguments<'_> {
         properties.set_default("client.id", inspection::balancer::GROUP);
         let (bootstrap, first) = (Bootstrap::Brokers(&servers), FirstCall::new("listNodes"));
         let cluster = cluster::administration(bootstrap, &properties, first).await?;
-        Ok(Session { cluster, connection: cluster::connection_options(&servers, file) })
+        let store = SharedStore::new(&cluster.admin);
+        Ok(Session { cluster, store, connection: cluster::connection_options(&servers, file) })
     }
 }
 
 impl Session {
-    /// Returns the stored state, which is empty if the balancer has never had an order.
-    async fn state(&self) -> Result<State> {
-        State::read(&self.cluster.admin).await
-    }
-
-    async fn store(&self) -> Result<Store> {
-        Store::open_or_create(&self.cluster.admin).await
-    }
-
     fn order(&self, task: inspection::balancer::Task, limits: Limits) -> Order {
         Order::new(self.cluster.admin.cluster(), task, limits)
     }
@@ -165,7 +153,8 @@ impl Session {
         seen: Option<(&Plan, &Survey)>,
         out: &mut dyn Output,
     ) -> Result<Outcome> {
-        let state = self.settle(store, order, seen, out).await?;
+        let seen = seen.map(|(plan, survey)| (plan, survey, order));
+        let state = self.settle(store, &|state| state.is_settled(&order.id), seen, out).await?;
         match state.outcome(order) {
             Some(outcome) => Ok(outcome.clone()),
             None => bail!("someone has canceled or replaced the order to {}", order.describe(key)),
@@ -180,26 +169,28 @@ impl Session {
         out: &mut dyn Output,
     ) -> Result<()> {
         store.set_order(key, None).await?;
-        self.settle(store, order, None, out).await.map(drop)
+        self.settle(store, &|state| state.is_settled(&order.id), None, out).await.map(drop)
     }
 
+    /// Runs an executor until the state `is_done`, and prints the progress.
     async fn settle(
         &self,
         store: &Store,
-        order: &Order,
-        seen: Option<(&Plan, &Survey)>,
+        is_done: &dyn Fn(&State) -> bool,
+        seen: Option<(&Plan, &Survey, &Order)>,
         out: &mut dyn Output,
     ) -> Result<State> {
         out.flush()?;
-        let mut reporter = Reporter { out, reported_at: Instant::now(), has_open_line: false };
+        let mut reporter =
+            Reporter { out, reported_at: Instant::now(), line: ProgressLine::default() };
         // The moves continue if the output is closed.
         let mut report = |event: Event<'_>| _ = reporter.report(event);
         let mut executor = Executor::new(&self.cluster, store, &mut report);
-        if let Some((plan, survey)) = seen {
+        if let Some((plan, survey, order)) = seen {
             executor.begin_with(plan, survey, order);
         }
-        let state = executor.run(|state| state.is_settled(&order.id)).await;
-        reporter.end_line()?;
+        let state = executor.run(is_done).await;
+        reporter.line.clear(reporter.out)?;
         let state = state.map_err(|error| {
             let status = self.command("balance", "--status");
             anyhow!(
@@ -222,34 +213,23 @@ impl Reporter<'_> {
     fn report(&mut self, event: Event<'_>) -> io::Result<()> {
         let warning = match event {
             Event::State(state) => return self.progress(state),
-            Event::Ended(past) if past.failure.is_none() => return Ok(()),
-            Event::Ended(past) => past.to_string(),
+            Event::Ended(past) if past.failure.is_some() => past.to_string(),
+            Event::Started(_) | Event::Ended(_) => return Ok(()),
             Event::Warning(warning) => warning,
         };
-        self.end_line()?;
+        self.line.clear(self.out)?;
         cluster::warn(format_args!("{warning}"));
         Ok(())
     }
 
     fn progress(&mut self, state: &State) -> io::Result<()> {
-        let is_terminal = self.out.is_terminal();
-        if self.reported_at.elapsed() < if is_terminal { REDRAW_INTERVAL } else { REPORT_INTERVAL }
-        {
+        let interval = if self.out.is_terminal() { REDRAW_INTERVAL } else { REPORT_INTERVAL };
+        if self.reported_at.elapsed() < interval {
             return Ok(());
         }
-        (self.reported_at, self.has_open_line) = (Instant::now(), is_terminal);
+        self.reported_at = Instant::now();
         let (object, line) = status::progress(state);
-        self.out.rows([object], || {
-            if is_terminal { format!("\r{line:0$.0$}", WIDTH - 1) } else { format!("{line}\n") }
-        })?;
-        self.out.flush()
-    }
-
-    fn end_line(&mut self) -> io::Result<()> {
-        if std::mem::take(&mut self.has_open_line) {
-            write!(self.out, "\r{:1$}\r", "", WIDTH - 1)?;
-        }
-        self.out.flush()
+        self.line.print(object, &line, self.out)
     }
 }
 

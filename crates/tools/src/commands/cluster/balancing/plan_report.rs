@@ -169,13 +169,7 @@ pub(super) async fn risks(
         .filter(|it| it.new_leader.is_some())
         .filter_map(|it| it.leader)
         .collect_set();
-    // A Klamm broker recognizes a planned election only by a change of the replicas or their order.
-    let is_abrupt = |planned: &Move| {
-        let is_warned =
-            |id| survey.with_balancer.contains(&id) && planned.brokers() != planned.from;
-        planned.new_leader.is_some() && planned.leader.is_some_and(|id| !is_warned(id))
-    };
-    if plan.moves.iter().any(is_abrupt) {
+    if !deposed.is_subset(&survey.with_balancer) {
         let risk = "some leaders change before the next leader has caught up, so producers with \
                     acks=1 can lose their latest records";
         risks.push(risk.to_owned());

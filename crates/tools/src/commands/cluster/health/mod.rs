@@ -35,13 +35,7 @@ pub static TOOL: Subcommand = Subcommand {
             0 if the cluster is healthy, 2 if there are warnings, 3 if there is a critical \
             problem, and 1 if it could not be checked.",
     options: &[
-        OptionSpec {
-            short: Some('b'),
-            is_required: false,
-            help: "The brokers to connect to. Default: those on this machine, or else \
-                   127.0.0.1:9092.",
-            ..OptionSpec::BOOTSTRAP_SERVER
-        },
+        local::SERVERS_OPTION,
         OptionSpec { short: Some('c'), ..OptionSpec::COMMAND_CONFIG },
         OptionSpec::flag("watch", "Repeat the check until interrupted."),
         OptionSpec::optional(
