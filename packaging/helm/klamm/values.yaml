@@ -19,6 +19,7 @@ clusterDomain: cluster.local
 clusterId: ""
 
 brokers:
+  # Lowering this drains the last brokers before their pods are removed; see scaleDown.
   replicas: 3
   resources:
     requests:
@@ -70,8 +71,24 @@ controllers:
   topologySpreadConstraints:
     - {topologyKey: topology.kubernetes.io/zone, maxSkew: 1, whenUnsatisfiable: ScheduleAnyway}
 
+# The Jobs that drain brokers before an upgrade or a rollback removes their pods, and unregister those brokers afterward.
+scaleDown:
+  # auto, always or never. Use always with Argo CD once the cluster exists, because auto needs Helm's access to Kubernetes.
+  jobs: auto
+  # Options of `klamm cluster decommission`, such as --allow-fewer-racks or --throttle=50MB.
+  options: []
+  resources:
+    requests:
+      cpu: 100m
+      memory: 256Mi
+    limits:
+      memory: 256Mi
+  podAnnotations: {}
+  podLabels: {}
+
 # Keys of server.properties for all nodes, such as `log.retention.hours: 72`. Quote numbers of more than 15 digits.
 # A value can refer to a variable of extraEnv as ${env:NAME}.
+# `helm install` makes heal the default of klamm.balancer.mode. `helm template` and releases of older charts keep advise.
 config: {}
 # A level, or levels per module, such as "info,broker=debug".
 logLevel: info

@@ -1,4 +1,4 @@
-# Part of start.sh: converts the mounted Secrets to files in $run, which is in memory.
+# Part of start.sh and jobs/scale-down.sh: converts the mounted Secrets to files in $run, which is in memory.
 # No password appears in a command line, a variable of the environment or a message.
 # shellcheck shell=bash disable=SC2154
 

@@ -64,7 +64,19 @@ check_volume() {
     [[ $(<"$file") == "$wanted" ]] || fail "the volume belongs to $(<"$file"), but the release is $wanted"
 }
 
+# A scale-down unregisters a broker but keeps its volume, and the file broker-registration then keeps the broker from rejoining.
+# The file also detects outdated metadata, so it stays on a controller and on a volume that has any partition.
+allow_rejoining() {
+    local directory
+    [[ ,$VOTERS != *,$id@* ]] || return 0
+    for directory in "$volume"/log/*/; do
+        [[ $directory == */__cluster_metadata-0/ || ! $directory =~ -[0-9]+/$ ]] || return 0
+    done
+    rm -f "$volume/log/broker-registration"
+}
+
 check_volume
+allow_rejoining
 { cat "$chart/server.properties" && echo; } >"$run/server.properties"
 node_properties >>"$run/server.properties"
 { cat "$chart/client.properties" && echo; } >"$run/client.properties"

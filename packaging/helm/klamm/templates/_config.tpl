@@ -38,6 +38,29 @@ share.coordinator.state.topic.min.isr: {{ $minIsr }}
 {{- if or .root.Values.rack.podLabel .root.Values.rack.names }}
 replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
 {{- end }}
+{{- /* A node ignores Confluent's key if it has Klamm's. */}}
+{{- if and (eq .component "broker") (include "klamm.healsByDefault" .root) (not (hasKey (.root.Values.config | default dict) "confluent.balancer.enable")) }}
+klamm.balancer.mode: heal
+{{- end }}
+{{- end }}
+
+{{/*
+Not empty if the balancer's mode defaults to heal. Takes the root.
+An upgrade must not start to move replicas, so only an installation chooses heal, and an annotation records that choice.
+The annotation is on the ConfigMap, because enlarging the volumes deletes the StatefulSet.
+*/}}
+{{- define "klamm.healsByDefault" -}}
+{{- with lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-broker" (include "klamm.fullname" .)) }}
+{{- dig "metadata" "annotations" "klamm/heals-by-default" "" . }}
+{{- else }}
+{{- /* `helm template` always claims to install. */}}
+{{- if .Release.IsInstall }}{{ include "klamm.hasLookup" . }}{{ end }}
+{{- end }}
+{{- end }}
+
+{{/* Not empty if Helm has access to Kubernetes, which returns even an empty list as an object. Takes the root. */}}
+{{- define "klamm.hasLookup" -}}
+{{- if lookup "apps/v1" "StatefulSet" .Release.Namespace "" }}true{{ end }}
 {{- end }}
 
 {{- define "klamm.managedConfig" -}}

@@ -65,15 +65,7 @@ resources: {{- ($isBroker | ternary $values.brokers $values.controllers).resourc
 securityContext: {{- toYaml $values.securityContext | nindent 2 }}
 volumeMounts:
   - {name: data, mountPath: /var/lib/kafka/data}
-  - {name: chart, mountPath: /etc/klamm/chart, readOnly: true}
-  - {name: run, mountPath: /run/klamm}
-  - {name: tmp, mountPath: /tmp}
-  {{- if $values.tls.existingSecret }}
-  - {name: tls, mountPath: /etc/klamm/tls, readOnly: true}
-  {{- end }}
-  {{- if $values.sasl.existingSecret }}
-  - {name: users, mountPath: /etc/klamm/users, readOnly: true}
-  {{- end }}
+  {{- include "klamm.nodeMounts" $values | nindent 2 }}
   {{- with $values.extraVolumeMounts }}
   {{- toYaml . | nindent 2 }}
   {{- end }}
@@ -107,5 +99,47 @@ volumeMounts:
 - name: EXTERNAL_HOST
   valueFrom: {fieldRef: {fieldPath: status.hostIP}}
 {{- end }}
+{{- end }}
+{{- end }}
+
+{{/* The volumes from which files/credentials.sh builds a node's credentials. Takes root and component. */}}
+{{- define "klamm.nodeVolumes" -}}
+- name: chart
+  configMap:
+    name: {{ include "klamm.fullname" .root }}-{{ .component }}
+- name: run
+  emptyDir:
+    medium: Memory
+- name: tmp
+  emptyDir: {}
+{{- with .root.Values.tls.existingSecret }}
+- name: tls
+  projected:
+    sources:
+      - secret:
+          name: {{ quote . }}
+          items: [{key: tls.key, path: tls.key}, {key: tls.crt, path: tls.crt}]
+      - secret:
+          name: {{ quote . }}
+          items: [{key: ca.crt, path: ca.crt}]
+          optional: true
+{{- end }}
+{{- with .root.Values.sasl.existingSecret }}
+- name: users
+  secret:
+    secretName: {{ quote . }}
+{{- end }}
+{{- end }}
+
+{{/* The mounts of those volumes. Takes the values. */}}
+{{- define "klamm.nodeMounts" -}}
+- {name: chart, mountPath: /etc/klamm/chart, readOnly: true}
+- {name: run, mountPath: /run/klamm}
+- {name: tmp, mountPath: /tmp}
+{{- if .tls.existingSecret }}
+- {name: tls, mountPath: /etc/klamm/tls, readOnly: true}
+{{- end }}
+{{- if .sasl.existingSecret }}
+- {name: users, mountPath: /etc/klamm/users, readOnly: true}
 {{- end }}
 {{- end }}

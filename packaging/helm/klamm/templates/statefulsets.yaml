@@ -56,34 +56,10 @@ spec:
         {{- toYaml . | nindent 8 }}
         {{- end }}
       volumes:
-        - name: chart
-          configMap:
-            name: {{ include "klamm.fullname" $ }}-{{ $component }}
-        - name: run
-          emptyDir:
-            medium: Memory
-        - name: tmp
-          emptyDir: {}
+        {{- include "klamm.nodeVolumes" $context | nindent 8 }}
         {{- if not $own.persistence.enabled }}
         - name: data
           emptyDir: {}
-        {{- end }}
-        {{- with $values.tls.existingSecret }}
-        - name: tls
-          projected:
-            sources:
-              - secret:
-                  name: {{ quote . }}
-                  items: [{key: tls.key, path: tls.key}, {key: tls.crt, path: tls.crt}]
-              - secret:
-                  name: {{ quote . }}
-                  items: [{key: ca.crt, path: ca.crt}]
-                  optional: true
-        {{- end }}
-        {{- with $values.sasl.existingSecret }}
-        - name: users
-          secret:
-            secretName: {{ quote . }}
         {{- end }}
         {{- with $values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
