@@ -1,10 +1,13 @@
 """Installs and upgrades the chart in a real kube-apiserver, which validates the objects. No pod runs."""
 
 import json
+import re
 import secrets
+import shutil
 import ssl
 import subprocess
-from contextlib import closing
+from collections.abc import Iterator
+from contextlib import closing, contextmanager
 from http.client import HTTPSConnection
 from pathlib import Path
 
@@ -63,26 +66,36 @@ class ApiServer(Process):
             raise NotYet(text)
         return text
 
-    def upgrade(self, name: str, *options: object) -> None:
+    def helm_command(self, *arguments: object) -> list[str]:
+        return list(map(str, [tool("helm"), "--kubeconfig", self._config, *arguments]))
+
+    def upgrade(self, name: str, *options: object, chart: Path = CHART) -> None:
         """Fails on a warning too."""
-        command = [tool("helm"), "--kubeconfig", self._config, "upgrade", "--install", name, CHART, *options]
-        result = subprocess.run(list(map(str, command)), capture_output=True, text=True)
+        result = subprocess.run(self.helm_command("upgrade", "--install", name, chart, *options), capture_output=True, text=True)
         expect(f"helm upgrade {options}", (result.returncode, result.stderr), (0, ""))
 
 
-def check(folder: Path) -> None:
+@contextmanager
+def started(folder: Path) -> Iterator[ApiServer]:
+    """Runs an API server that has the namespace `test`."""
     folder.mkdir()
     etcd = [tool("etcd"), "--data-dir", folder / "etcd", "--listen-client-urls", ETCD, "--advertise-client-urls", ETCD]
     with Process(folder, "etcd", etcd), ApiServer(folder) as server:
         until("the API server is ready", lambda: server.request("GET", "/readyz"), poll_seconds=1)
         server.request("POST", "/api/v1/namespaces", {"metadata": {"name": "test", "labels": RESTRICTED}})
+        yield server
+
+
+def check(folder: Path) -> None:
+    with started(folder) as server:
+        check_balancer_mode(server, folder)
         # No controller completes a Job here, so Helm would wait for the hook forever.
         server.upgrade("a" * 53, "--values", ALL_VALUES, "--no-hooks")
         server.request("POST", "/apis/batch/v1/namespaces/test/jobs", find(render(YAML(typ="safe").load(ALL_VALUES)), "Job"))
         check_unready_pods(server)
         server.upgrade("kafka")
         server.upgrade("kafka", "--set", "brokers.replicas=5,image.tag=next,commonLabels.a=b,external.enabled=true,external.type=NodePort")
-        expect_failure("PodSecurity", server.upgrade, "kafka", "--set", "securityContext.allowPrivilegeEscalation=true")
+        expect_failure("PodSecurity", server.upgrade, "kafka", "--reuse-values", "--set", "securityContext.allowPrivilegeEscalation=true")
         path = "/apis/apps/v1/namespaces/test/statefulsets/kafka-klamm-broker"
         server.request("PUT", path, find(render({}), "StatefulSet"))
         for values in [{"controllers": {"replicas": 1}}, {"controllers": {"dedicated": True}}, {"clusterId": "4L6g3nShT-eMCtK--X86sw"}]:
@@ -90,6 +103,32 @@ def check(folder: Path) -> None:
             expect_failure("cannot change", server.upgrade, "kafka", "--values", folder / "values.json")
             # Argo CD applies the output of `helm template`.
             expect_failure("is invalid", server.request, "PUT", path, find(render(values), "StatefulSet", "broker"))
+
+
+def check_balancer_mode(server: ApiServer, folder: Path) -> None:
+    """Only a new installation defaults to `heal`. It keeps that default, and the user's keys win."""
+
+    def modes(name: str, *options: object) -> list[str]:
+        server.upgrade(name, *options)
+        found = json.loads(server.request("GET", f"/api/v1/namespaces/test/configmaps/{name}-klamm-broker"))
+        return re.findall("^klamm.balancer.mode=(.*)", found["data"]["server.properties"], re.MULTILINE)
+
+    expect("an installation with the user's mode", modes("new", "--set", r"config.klamm\.balancer\.mode=off"), ["off"])
+    expect("Confluent's key", modes("new", "--set", r"config.confluent\.balancer\.enable=false"), [])
+    server.request("DELETE", "/apis/apps/v1/namespaces/test/statefulsets/new-klamm-broker")
+    expect("an upgrade without these keys", modes("new", "--reset-values"), ["heal"])
+
+    # A chart from before the balancer made the objects that `helm template` still renders, and lacked the values of scaleDown.
+    older = folder / "older"
+    (older / "templates").mkdir(parents=True)
+    shutil.copy(CHART / "Chart.yaml", older)
+    values = YAML(typ="safe").load(CHART / "values.yaml")
+    del values["scaleDown"]
+    (older / "values.yaml").write_text(json.dumps(values))
+    (older / "templates/all.yaml").write_text("\n---\n".join(map(json.dumps, render({}, "old"))))
+    server.upgrade("old", chart=older)
+    for option in ("--reuse-values", "--reset-values"):
+        expect(f"an older release after {option}", modes("old", option), [])
 
 
 def check_unready_pods(server: ApiServer) -> None:

@@ -4,10 +4,11 @@ import re
 import shutil
 
 from containers.machine import run
-from containers.pod import Pod
+from containers.pod import Object, Pod
 from load import TOPIC, Load
 from release import SINGLE_NODE, Release, expect_failure, metadata, render
-from waiting import expect
+from rendering import find
+from waiting import expect, until
 
 
 def rolling_update(release: Release) -> None:
@@ -27,10 +28,29 @@ def rolling_update(release: Release) -> None:
         release.upgrade(values | {"brokers": {"replicas": 4}})
         expect("pods updated by the upgrade and the scaling", updated, [f"kafka-klamm-broker-{each}" for each in (2, 1, 0)])
         load.wait_for_progress()
+        expect("cluster", (metadata().cluster_id, sorted(metadata().brokers)), (cluster_id, [0, 1, 2, 3]))
+        release.tool("topics", "--create --topic last --replica-assignment 3:0")
+        scale_down(release, values)
     expect("voters", voters(release), [0, 1, 2])
-    expect("cluster", (metadata().cluster_id, sorted(metadata().brokers)), (cluster_id, [0, 1, 2, 3]))
     expect("the new setting", "retention.bytes=10737418240" in release.tool("configs", f"--describe --all --topic {TOPIC}"), True)
     release.stop()
+
+
+def scale_down(release: Release, values: Object) -> None:
+    """Removes broker 3 as Argo CD does, which runs the hooks that `helm template` renders."""
+    objects = render(values | {"scaleDown": {"jobs": "always"}})
+
+    def run_hook(name: str) -> None:
+        container = release.start_job(find(objects, "Job", name)).container
+        expect(f"the exit code of {name}", (container.wait(), container.logs()), (0, container.logs()))
+
+    run_hook("pre-upgrade")
+    partitions = [partition for topic in metadata().topics.values() for partition in topic.partitions.values()]
+    expect("replicas of broker 3 before its pod stops", [each.id for each in partitions if 3 in each.replicas], [])
+    release.apply(objects)
+    release.wait_for_rollout()
+    run_hook("post-upgrade")
+    until("broker 3 is unregistered", lambda: "broker-3" not in release.tool("cluster list-endpoints", "--include-fenced-brokers"), 30)
 
 
 def hold_first_update(release: Release, load: Load) -> None:
@@ -61,9 +81,7 @@ def dedicated_controllers(release: Release) -> None:
     values |= {"image": {"tag": "next"}}
     with Load() as load:
         release.upgrade(values)
-        release.tool("reassign-partitions", "--drain-broker 3 --wait")
-        release.upgrade(values | {"brokers": {"replicas": 3}})
-        release.tool("cluster unregister", "--id 3")
+        scale_down(release, values | {"brokers": {"replicas": 3}})
         expect("updated pods", len(updated), 7)
         load.wait_for_progress()
         release.stop()

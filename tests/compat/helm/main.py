@@ -12,12 +12,15 @@ import cluster_file
 import lifecycle
 import rendering
 import scale
+import scaling
 import security
 from containers import Engine, isolate, tool
 from release import Release
 
 RELEASES = {
     "rolling-update": lifecycle.rolling_update,
+    "scaling": scaling.up_and_down,
+    "interrupted-scaling": scaling.interrupted,
     "sasl-over-tls": security.sasl_over_tls,
     "dedicated-controllers": lifecycle.dedicated_controllers,
     "lost-volumes": lifecycle.lost_volumes,
@@ -37,13 +40,14 @@ RELEASES = {
 }
 DEFAULT = ["rendering", "rolling-update", "sasl-over-tls", "secured-clients", "secured-cluster-file"]
 LONG = ["rendering", *RELEASES, "api-server"]
+WITH_API_SERVER = {"scaling", "interrupted-scaling", "api-server"}
 
 
 def main(klamm: Path, scratch: Path, arguments: list[str]) -> None:
     cases = LONG if arguments == ["long"] else arguments or DEFAULT
     if not set(cases) <= set(LONG):
         sys.exit(f"the cases are {', '.join(LONG)}")
-    for name in ["helm", "etcd", "kube-apiserver"] if "api-server" in cases else ["helm"]:
+    for name in ["helm", "etcd", "kube-apiserver"] if WITH_API_SERVER & set(cases) else ["helm"]:
         tool(name)
     isolate()
     for case in cases:

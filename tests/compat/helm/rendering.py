@@ -41,6 +41,7 @@ REJECTED = [
     ("cluster.yaml", {"apply": {"files": {"cluster.yaml": ""}}}),
     ("apply.user must not be sasl.nodeUser", {"sasl": SASL, "apply": APPLY | {"user": "klamm"}}),
     ("tls.clientAuth and apply.tlsSecret", {"tls": {"existingSecret": "tls", "clientAuth": "required"}, "apply": APPLY}),
+    ("scaleDown", {"scaleDown": {"options": ["--cancel"]}}),
     ("needs metrics.podMonitor", {"metrics": {"prometheusRule": {"enabled": True}}}),
     ("its own address", {"external": {"enabled": True, "host": "kafka.example"}}),
     ("a duplicate", {"external": {"enabled": True, "hosts": ["a", "b", "a"]}}),
@@ -59,6 +60,7 @@ def check(klamm: Path) -> None:
     check_image_tags()
     check_notes()
     check_identity()
+    check_without_lookup()
     check_all_values()
     check_clients()
     check_client_policies()
@@ -84,6 +86,19 @@ def check_identity() -> None:
     releases = [objects, render({}, name="other"), render({}, namespace="other")]
     identities = {find(each, "StatefulSet")["spec"]["selector"]["matchLabels"]["klamm/identity"] for each in releases}
     expect("different cluster ids", len(identities), 3)
+
+
+def check_without_lookup() -> None:
+    """`helm template` cannot tell a new cluster from an old one, so it enables neither healing nor hooks by default."""
+    objects = render({})
+    expect("a mode of the balancer", "balancer" in find(objects, "ConfigMap", "broker")["data"]["server.properties"], False)
+    expect("Jobs", [each for each in objects if each["kind"] == "Job"], [])
+    objects = render(YAML(typ="safe").load(ALL_VALUES) | {"scaleDown": {"jobs": "always"}})
+    [peer] = find(objects, "NetworkPolicy", "klamm")["spec"]["ingress"][0]["from"]
+    for hook in ("pre-upgrade", "post-upgrade"):
+        labels = find(objects, "Job", hook)["spec"]["template"]["metadata"]["labels"].items()
+        expect("the network policy admits the Job", peer["podSelector"]["matchLabels"].items() <= labels, True)
+        expect("the Job gets the clients' traffic", find(objects, "Service", "klamm")["spec"]["selector"].items() <= labels, False)
 
 
 def check_all_values() -> None:

@@ -1,4 +1,4 @@
-"""A model of a Kubernetes namespace, which runs the StatefulSets and the Job that `helm template` renders.
+"""A model of a Kubernetes namespace, which runs the StatefulSets and the Jobs that Helm renders.
 
 Nothing happens between calls of `reconcile`. A Service's name resolves to its pods, without a cluster IP or a DNS cache.
 Scheduling, load balancers, network policies, evictions, the timing of probes and `minReadySeconds` are not modelled.
@@ -41,9 +41,9 @@ class Namespace:
         """Running pods see the change."""
         self._write_files(f"secret-{name}", data)
 
-    def start_job(self) -> Pod:
-        """Starts a pod of the only Job. It is not among `pods`, so it may exit."""
-        [job] = self._all("Job")
+    def start_job(self, job: Object | None = None) -> Pod:
+        """Starts a pod of a Job, by default of the only one. The pod is not among `pods`, so it may exit."""
+        [job] = [job] if job else self._all("Job")
         template = job["spec"]["template"]
         volumes = {volume["name"]: self._volume(volume) for volume in template["spec"]["volumes"]}
         pod = Pod(self._engine, f"{job['metadata']['name']}-{len(self._engine.containers)}", template, {}, volumes)

@@ -36,10 +36,11 @@ class Pod:
         self.grace_seconds: int = spec["terminationGracePeriodSeconds"]
         context = spec["securityContext"] | self._definition["securityContext"]
         mounts = self._definition["volumeMounts"]
+        environment = self._secret_variables(engine) | self._environment()
         container = Spec(
             name,
-            command=self._definition["command"],
-            environment=self._secret_variables(engine) | self._environment(),
+            command=[expand(word, environment) for word in self._definition["command"]],
+            environment=environment,
             mounts=[Mount(volumes[mount["name"]], mount["mountPath"], mount.get("readOnly", False)) for mount in mounts],
             user=f"{context['runAsUser']}:{context.get('runAsGroup', 0)}",
             groups=[context["fsGroup"]] if "fsGroup" in context else [],
@@ -84,10 +85,10 @@ class Pod:
     def _environment(self) -> dict[str, str]:
         variables: dict[str, str] = {}
         for variable in self._definition["env"]:
-            if "value" in variable:
-                value = re.sub(r"\$\((\w+)\)", lambda reference: variables.get(reference[1], reference[0]), variable["value"])
-            else:
+            if "valueFrom" in variable:
                 value = self._field(variable["valueFrom"]["fieldRef"]["fieldPath"])
+            else:
+                value = expand(variable.get("value", ""), variables)
             variables[variable["name"]] = value
         return variables
 
@@ -99,3 +100,8 @@ class Pod:
         if label := re.fullmatch(r"metadata\.labels\['(.*)'\]", path):
             return self.labels.get(label[1], "")
         return {"metadata.name": self.name, "status.podIP": self.host.address, "status.hostIP": MACHINE_ADDRESS}[path]
+
+
+def expand(text: str, variables: dict[str, str]) -> str:
+    """As the kubelet does, replaces $(NAME) with a known variable, and $$ with $."""
+    return re.sub(r"\$\$|\$\((\w+)\)", lambda found: variables.get(found[1], found[0]) if found[1] else "$", text)
