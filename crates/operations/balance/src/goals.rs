@@ -298,6 +298,11 @@ impl Tokens for Leaders<'_, '_> {
         loads.scales[COUNT]
     }
 
+    fn destinations(&self, part: usize) -> Option<Vec<usize>> {
+        let slots = &self.layout.slots[self.layout.parts[part].slots.clone()];
+        Some(slots.iter().map(|slot| slot.place.node).collect())
+    }
+
     fn allows(&self, part: usize, to: usize) -> bool {
         self.slot(part, to).is_some()
     }

@@ -38,6 +38,14 @@ pub(crate) struct Loads {
     topics: Vec<Option<Spread>>,
 }
 
+/// A summary of the prices, which is valid until the next move.
+pub(crate) struct Bargains {
+    /// The members that have a negative price.
+    nodes: Vec<usize>,
+    /// The lowest price that any member has for each amount.
+    prices: Amounts,
+}
+
 #[derive(Clone, Copy)]
 struct NodeLoad {
     amounts: Amounts,
@@ -146,46 +154,77 @@ impl Loads {
     /// Returns by how much the imbalance falls if the token moves to `to`, for each amount and for
     /// the token's topic.
     pub(crate) fn gains(&self, token: &Token, to: usize) -> [f64; 4] {
-        let mut gains = [0.0; 4];
-        for (node, sign) in [(token.node, -1.0), (to, 1.0)] {
-            let Some(load) = &self.nodes[node] else { continue };
-            for kind in [BYTES, RATE, COUNT] {
-                let (band, before, scale) =
-                    (load.bands[kind], load.amounts[kind], self.scales[kind]);
-                let after = before + sign * token.amounts[kind];
-                gains[kind] += band.imbalance(before, scale) - band.imbalance(after, scale);
-            }
-            if let Some(Spread { counts, band, weight, .. }) = self.spread(token) {
-                let before = f64::from(counts[node]);
-                gains[TOPIC] += weight * (band.excess(before) - band.excess(before + sign));
-            }
-        }
-        gains
+        let (leaving, arriving) =
+            (self.gains_at(token, token.node, -1.0), self.gains_at(token, to, 1.0));
+        [BYTES, RATE, COUNT, TOPIC].map(|kind| leaving[kind] + arriving[kind])
     }
 
     pub(crate) fn gain(&self, token: &Token, to: usize) -> f64 {
         self.gains(token, to).iter().sum()
     }
 
-    pub(crate) fn prices(&self, node: usize) -> Amounts {
+    /// Returns the part of a move's gain that does not depend on the destination.
+    pub(crate) fn gain_of_leaving(&self, token: &Token) -> f64 {
+        self.gains_at(token, token.node, -1.0).iter().sum()
+    }
+
+    /// Returns the part of a move's gain that depends on the destination.
+    pub(crate) fn gain_of_arriving(&self, token: &Token, to: usize) -> f64 {
+        self.gains_at(token, to, 1.0).iter().sum()
+    }
+
+    fn gains_at(&self, token: &Token, node: usize, sign: f64) -> [f64; 4] {
+        let mut gains = [0.0; 4];
+        let Some(load) = &self.nodes[node] else { return gains };
+        for kind in [BYTES, RATE, COUNT] {
+            let (band, before, scale) = (load.bands[kind], load.amounts[kind], self.scales[kind]);
+            let after = before + sign * token.amounts[kind];
+            gains[kind] = band.imbalance(before, scale) - band.imbalance(after, scale);
+        }
+        if let Some(Spread { counts, band, weight, .. }) = self.spread(token) {
+            let before = f64::from(counts[node]);
+            gains[TOPIC] = weight * (band.excess(before) - band.excess(before + sign));
+        }
+        gains
+    }
+
+    fn prices(&self, node: usize) -> Amounts {
         self.nodes[node].as_ref().map_or([0.0; 3], |load| load.prices)
     }
 
-    /// Returns the lowest price that any member has for each amount.
-    pub(crate) fn lowest_prices(&self) -> Amounts {
-        let lowest = |kind: usize| {
-            self.members.iter().map(|node| self.prices(*node)[kind]).fold(f64::MAX, f64::min)
-        };
-        [BYTES, RATE, COUNT].map(lowest)
+    /// Returns the members that are below a band, and the lowest price for each amount.
+    pub(crate) fn bargains(&self) -> Bargains {
+        let mut bargains = Bargains { nodes: Vec::new(), prices: [f64::MAX; 3] };
+        for &node in &self.members {
+            let prices = self.prices(node);
+            bargains.prices = [BYTES, RATE, COUNT].map(|it| prices[it].min(bargains.prices[it]));
+            bargains.nodes.extend(prices.iter().any(|price| *price < 0.0).then_some(node));
+        }
+        bargains
     }
 
-    /// Returns an upper bound for the gain of the token's move, if the destination costs nothing.
-    pub(crate) fn value_of_leaving(&self, token: &Token) -> f64 {
-        let of_topic = self.spread(token).map_or(0.0, |spread| {
-            let is_crowded = f64::from(spread.counts[token.node]) > spread.band.high;
-            spread.weight * (f64::from(is_crowded) + f64::from(spread.short_count > 0))
-        });
-        dot(self.prices(token.node), token.amounts) + of_topic
+    /// Returns members among which are all those at which the token's arrival gains `demand`.
+    pub(crate) fn candidates<'a>(
+        &'a self,
+        token: &Token,
+        demand: f64,
+        bargains: &'a Bargains,
+    ) -> &'a [usize] {
+        let short = self.spread(token).filter(|spread| spread.short_count > 0);
+        let price_max = short.map_or(0.0, |spread| spread.weight) - demand;
+        if dot(bargains.prices, token.amounts) > price_max {
+            &[]
+        } else if price_max < 0.0 {
+            &bargains.nodes
+        } else {
+            &self.members
+        }
+    }
+
+    /// Returns an upper bound for [`Self::gain_of_arriving`] that is faster to compute.
+    pub(crate) fn bound_of_arriving(&self, token: &Token, to: usize) -> f64 {
+        let short = self.spread(token).filter(|it| f64::from(it.counts[to]) < it.band.low);
+        short.map_or(0.0, |spread| spread.weight) - dot(self.prices(to), token.amounts)
     }
 
     /// Returns how loaded `node` already is with what the token would add. The value decides
@@ -252,6 +291,6 @@ fn add(sum: &mut Amounts, amounts: Amounts, sign: f64) {
     sum.iter_mut().zip(amounts).for_each(|(sum, amount)| *sum += sign * amount);
 }
 
-pub(crate) fn dot(first: Amounts, second: Amounts) -> f64 {
+fn dot(first: Amounts, second: Amounts) -> f64 {
     first[BYTES] * second[BYTES] + first[RATE] * second[RATE] + first[COUNT] * second[COUNT]
 }

@@ -27,22 +27,32 @@ pub(crate) fn place_replicas(layout: &mut Layout<'_>) {
     if matches!(scope, Scope::Leaders | Scope::Maintenance) {
         return;
     }
+    let mut reasons = vec![Reason::MissingReplica, Reason::Racks, Reason::Drain];
+    reasons.retain(|reason| *reason != Reason::Racks || scope != Scope::Replacements);
+    let open_racks = open_racks(layout);
+    let parts = by_urgency(layout, |slot| {
+        reasons.iter().any(|it| violates(layout, &open_racks, slot, *it))
+    });
+    let mut rules = Rules { loads: replica_loads(layout), open_racks, layout };
+    for reason in reasons {
+        parts.iter().for_each(|part| rules.apply(*part, reason));
+    }
+    if scope != Scope::Replacements {
+        rules.relieve_volumes();
+    }
+}
+
+/// Returns the partitions that may change and have a slot that passes `is_wanted`.
+fn by_urgency(layout: &Layout<'_>, is_wanted: impl Fn(usize) -> bool) -> Vec<usize> {
+    let is_chosen = |part: &Part<'_>| layout.may_change(part) && part.slots.clone().any(&is_wanted);
     let mut parts = Vec::from_iter(0..layout.parts.len());
-    parts.retain(|part| layout.may_change(&layout.parts[*part]));
+    parts.retain(|part| is_chosen(&layout.parts[*part]));
     // If space is short, the least replicated partitions get it. Large replicas are harder to fit.
     parts.sort_by_cached_key(|part| {
         let part = &layout.parts[*part];
         (part.source.in_sync_count(), Reverse(part.size as u64))
     });
-    let mut rules = Rules { loads: replica_loads(layout), open_racks: open_racks(layout), layout };
-    for reason in [Reason::MissingReplica, Reason::Racks, Reason::Drain] {
-        if reason != Reason::Racks || scope != Scope::Replacements {
-            parts.iter().for_each(|part| rules.apply(*part, reason));
-        }
-    }
-    if scope != Scope::Replacements {
-        rules.relieve_volumes(&parts);
-    }
+    parts
 }
 
 pub(crate) fn open_racks(layout: &Layout<'_>) -> Vec<usize> {
@@ -159,7 +169,7 @@ impl Rules<'_, '_> {
     }
 
     /// Moves replicas off each volume that is over the limit, until the volume is within the limit.
-    fn relieve_volumes(&mut self, parts: &[usize]) {
+    fn relieve_volumes(&mut self) {
         let limit = self.layout.settings.disk_limit;
         let excess = |layout: &Layout<'_>, slot: usize| {
             let volume = layout.volume_of(layout.slots[slot].place);
@@ -167,6 +177,7 @@ impl Rules<'_, '_> {
         };
         let layout = &*self.layout;
         let is_movable = |part: &&Part<'_>| part.size > 0.0 && !layout.is_refused(part);
+        let parts = by_urgency(layout, |slot| excess(layout, slot) > 0.0);
         let parts = parts.iter().map(|part| &layout.parts[*part]).filter(is_movable);
         let mut slots = Vec::from_iter(parts.flat_map(|part| part.slots.clone()));
         slots.retain(|slot| {

@@ -4,12 +4,14 @@
 //! step. When no single move is worth its cost, it swaps tokens. Finally, it takes back the moves
 //! that later moves have made unnecessary.
 //!
-//! Invariant: each move or swap lowers the imbalance by at least `WORTH_MIN` times its cost, and
-//! taking a move back never raises the imbalance, so the search ends.
+//! Invariants:
+//! - Each move or swap lowers the imbalance by at least `WORTH_MIN` times its cost, and taking a
+//!   move back never raises the imbalance, so the search ends.
+//! - A token changes only when the search moves that token, so the search can keep a copy.
 
 use protocol::random::mix;
 
-use crate::loads::{Loads, Token, dot};
+use crate::loads::{Loads, Token};
 
 /// The least gain per cost for which anything moves. A move that serves one goal with its whole
 /// size has a worth of about one.
@@ -35,6 +37,11 @@ pub(crate) trait Tokens {
     /// Returns the cost of moving the token, in the units of the imbalance.
     fn cost(&self, token: &Token, loads: &Loads) -> f64;
 
+    /// Returns the only nodes that can ever have the token, or `None` if any node might.
+    fn destinations(&self, _index: usize) -> Option<Vec<usize>> {
+        None
+    }
+
     fn allows(&self, index: usize, to: usize) -> bool;
 
     /// Moves the token. `kind` is the index of the part of the gain that was largest.
@@ -44,64 +51,85 @@ pub(crate) trait Tokens {
 struct Search<'a> {
     loads: Loads,
     tokens: &'a mut dyn Tokens,
-    /// The tokens that have moved, each with the node on which the search found the token.
+    /// The movable tokens, in the order in which they are visited. A large cluster does not fit the
+    /// processor's caches, so each pass must read its tokens from consecutive memory.
+    entries: Vec<Entry>,
+    /// The positions of the entries that have moved, each with the node on which the entry began.
     moved: Vec<(usize, usize)>,
     has_moved: Vec<bool>,
 }
 
+struct Entry {
+    /// The token's number in [`Tokens`].
+    index: usize,
+    token: Token,
+    cost: f64,
+    destinations: Option<Box<[usize]>>,
+}
+
 pub(crate) fn improve(loads: Loads, tokens: &mut dyn Tokens) {
-    let has_moved = vec![false; tokens.count()];
-    let mut search = Search { loads, tokens, moved: Vec::new(), has_moved };
-    // Visit the tokens in a scattered order, so that no topic bears all the moves.
-    let mut order =
-        Vec::from_iter((0..search.tokens.count()).filter(|it| search.token(*it).is_some()));
+    let entries = entries(&loads, tokens);
+    let has_moved = vec![false; entries.len()];
+    let mut search = Search { loads, tokens, entries, moved: Vec::new(), has_moved };
+    for worth in WORTHS {
+        search.move_singly(worth);
+    }
+    while search.move_singly(WORTH_MIN) || search.swap() || search.take_back() {}
+}
+
+/// Returns the movable tokens in a scattered order, so that no topic bears all the moves.
+fn entries(loads: &Loads, tokens: &dyn Tokens) -> Vec<Entry> {
+    let movable = |index| tokens.movable(index).filter(|token| loads.is_member(token.node));
+    let mut order = Vec::from_iter((0..tokens.count()).filter(|index| movable(*index).is_some()));
     // Begin with the last replica of each partition. A partition then rarely moves as a whole, and
     // keeps replicas on both old and new brokers, between which its leader can be chosen.
     order.sort_by_cached_key(|&index| {
-        let partition = search.tokens.partition(index);
-        let later = (index..search.tokens.count())
-            .take_while(|it| search.tokens.partition(*it) == partition);
+        let partition = tokens.partition(index);
+        let later = (index..tokens.count()).take_while(|it| tokens.partition(*it) == partition);
         (later.count(), mix((partition / 16) as u64))
     });
-    for worth in WORTHS {
-        search.move_singly(&order, worth);
-    }
-    while search.move_singly(&order, WORTH_MIN) || search.swap(&order) || search.take_back() {}
+    let entry = |index| {
+        let token = movable(index).expect("the order has only movable tokens");
+        let destinations = tokens.destinations(index).map(|mut nodes| {
+            nodes.retain(|node| loads.is_member(*node));
+            nodes.sort_unstable();
+            nodes.into()
+        });
+        Entry { index, token, cost: tokens.cost(&token, loads), destinations }
+    };
+    order.into_iter().map(entry).collect()
 }
 
 impl Search<'_> {
-    fn token(&self, index: usize) -> Option<Token> {
-        self.tokens.movable(index).filter(|token| self.loads.is_member(token.node))
-    }
-
     /// Moves each token whose best move gains `worth` times its cost. Returns true if any moved.
-    fn move_singly(&mut self, order: &[usize], worth: f64) -> bool {
-        let (mut lowest_prices, mut has_moved) = (self.loads.lowest_prices(), false);
-        for &index in order {
-            let Some(token) = self.token(index) else { continue };
-            let demand = worth * self.tokens.cost(&token, &self.loads);
-            let price_max = self.loads.value_of_leaving(&token) - demand;
-            if dot(lowest_prices, token.amounts) > price_max {
-                continue;
-            }
+    fn move_singly(&mut self, worth: f64) -> bool {
+        let (mut bargains, mut has_moved) = (self.loads.bargains(), false);
+        for at in 0..self.entries.len() {
+            let (Entry { index, token, cost, destinations }, loads) =
+                (&self.entries[at], &self.loads);
+            let demand = worth * cost - loads.gain_of_leaving(token);
+            let candidates = match loads.candidates(token, demand, &bargains) {
+                [] => continue,
+                candidates => destinations.as_deref().unwrap_or(candidates),
+            };
             let mut best = None;
-            for &to in &self.loads.members {
-                if dot(self.loads.prices(to), token.amounts) > price_max || to == token.node {
+            for &to in candidates {
+                if loads.bound_of_arriving(token, to) < demand || to == token.node {
                     continue;
                 }
-                let gain = self.loads.gain(&token, to);
+                let gain = loads.gain_of_arriving(token, to);
                 // The crowding is much smaller than a gain that matters, so it only breaks ties.
-                let score = || gain - 1e-3 * self.loads.crowding(&token, to);
+                let score = || gain - 1e-3 * loads.crowding(token, to);
                 if gain >= demand
                     && best.is_none_or(|(best, _)| score() > best)
-                    && self.tokens.allows(index, to)
+                    && self.tokens.allows(*index, to)
                 {
                     best = Some((score(), to));
                 }
             }
             if let Some((_, to)) = best {
-                self.shift(index, &token, to, largest(self.loads.gains(&token, to)));
-                (lowest_prices, has_moved) = (self.loads.lowest_prices(), true);
+                self.shift(at, to, largest(loads.gains(token, to)));
+                (bargains, has_moved) = (self.loads.bargains(), true);
             }
         }
         has_moved
@@ -109,7 +137,7 @@ impl Search<'_> {
 
     /// Makes the best swap between each node that is outside a band and each other node. Returns
     /// true if any tokens were swapped.
-    fn swap(&mut self, order: &[usize]) -> bool {
+    fn swap(&mut self) -> bool {
         let members = self.loads.members.clone();
         let outside_count = members.iter().filter(|node| self.loads.is_outside(**node)).count();
         if outside_count == 0 {
@@ -118,8 +146,8 @@ impl Search<'_> {
         let sample_count =
             (SWAP_BUDGET / outside_count / members.len()).isqrt().clamp(2, SAMPLE_COUNT_MAX);
         let mut by_node = vec![Vec::new(); members.last().map_or(0, |last| last + 1)];
-        for &index in order {
-            self.token(index).into_iter().for_each(|token| by_node[token.node].push(index));
+        for (at, entry) in self.entries.iter().enumerate() {
+            by_node[entry.token.node].push(at);
         }
         let mut has_swapped = false;
         for &first in &members {
@@ -127,79 +155,78 @@ impl Search<'_> {
                 if self.loads.is_outside(first) {
                     let out = self.sample(&by_node[first], (first, second), sample_count);
                     let back = self.sample(&by_node[second], (second, first), sample_count);
-                    has_swapped |= self.swap_best(&out, &back);
+                    has_swapped |= self.swap_best(&out, &back, (first, second));
                 }
             }
         }
         has_swapped
     }
 
-    /// Returns up to `count` of the tokens that may move from one node to another.
-    fn sample(
-        &self,
-        indexes: &[usize],
-        (from, to): (usize, usize),
-        count: usize,
-    ) -> Vec<(usize, Token)> {
+    /// Returns the positions of up to `count` entries that may move from one node to another.
+    fn sample(&self, positions: &[usize], (from, to): (usize, usize), count: usize) -> Vec<usize> {
         // Start at another token for each destination, so that a round sees many different tokens.
-        let (head, tail) = indexes.split_at(mix(to as u64) as usize % indexes.len().max(1));
-        let tokens = tail.iter().chain(head).take(8 * count).filter_map(|&index| {
-            let token = self.token(index).filter(|token| token.node == from)?;
-            self.tokens.allows(index, to).then_some((index, token))
+        let (head, tail) = positions.split_at(mix(to as u64) as usize % positions.len().max(1));
+        let allowed = tail.iter().chain(head).take(8 * count).filter(|at| {
+            let Entry { index, token, destinations, .. } = &self.entries[**at];
+            token.node == from
+                && destinations.as_ref().is_none_or(|nodes| nodes.contains(&to))
+                && self.tokens.allows(*index, to)
         });
-        tokens.take(count).collect()
+        allowed.take(count).copied().collect()
     }
 
-    fn swap_best(&mut self, out: &[(usize, Token)], back: &[(usize, Token)]) -> bool {
-        let Some(to) = back.first().map(|(_, token)| token.node) else { return false };
+    fn swap_best(&mut self, out: &[usize], back: &[usize], (from, to): (usize, usize)) -> bool {
         let mut best = (WORTH_MIN, None);
-        for (index, token) in out {
-            let (gains, cost) = (self.loads.gains(token, to), self.tokens.cost(token, &self.loads));
-            self.loads.shift(token, to);
-            for (other_index, other) in back {
-                let mut total = self.loads.gains(other, token.node);
+        for &at in out.iter().filter(|_| !back.is_empty()) {
+            let entry = &self.entries[at];
+            let gains = self.loads.gains(&entry.token, to);
+            self.loads.shift(&entry.token, to);
+            for &other_at in back {
+                let other = &self.entries[other_at];
+                let mut total = self.loads.gains(&other.token, from);
                 total.iter_mut().zip(gains).for_each(|(total, gain)| *total += gain);
-                let worth =
-                    total.iter().sum::<f64>() / (cost + self.tokens.cost(other, &self.loads));
+                let worth = total.iter().sum::<f64>() / (entry.cost + other.cost);
                 if worth > best.0
-                    && self.tokens.partition(*index) != self.tokens.partition(*other_index)
+                    && self.tokens.partition(entry.index) != self.tokens.partition(other.index)
                 {
-                    best = (worth, Some((*index, *token, *other_index, *other, largest(total))));
+                    best = (worth, Some((at, other_at, largest(total))));
                 }
             }
-            self.loads.shift(&Token { node: to, ..*token }, token.node);
+            self.loads.shift(&Token { node: to, ..entry.token }, from);
         }
-        let Some((index, token, other_index, other, kind)) = best.1 else { return false };
-        self.shift(index, &token, to, kind);
-        self.shift(other_index, &other, token.node, kind);
+        let Some((at, other_at, kind)) = best.1 else { return false };
+        self.shift(at, to, kind);
+        self.shift(other_at, from, kind);
         true
     }
 
     /// Returns each moved token to its first node if that does no harm, beginning with the
     /// costliest token. Returns true if any token has returned.
     fn take_back(&mut self) -> bool {
-        let cost = |index| self.token(index).map_or(0.0, |it| self.tokens.cost(&it, &self.loads));
         let mut moved = self.moved.clone();
-        moved.sort_by_cached_key(|(index, _)| std::cmp::Reverse(cost(*index).to_bits()));
+        moved.sort_by_cached_key(|(at, _)| std::cmp::Reverse(self.entries[*at].cost.to_bits()));
         let mut has_returned = false;
-        for (index, first) in moved {
-            if let Some(token) = self.token(index).filter(|token| token.node != first)
-                && self.loads.gain(&token, first) > -ROUNDING
-                && self.tokens.allows(index, first)
+        for (at, first) in moved {
+            let Entry { index, token, .. } = &self.entries[at];
+            if token.node != first
+                && self.loads.gain(token, first) > -ROUNDING
+                && self.tokens.allows(*index, first)
             {
-                self.shift(index, &token, first, 0);
+                self.shift(at, first, 0);
                 has_returned = true;
             }
         }
         has_returned
     }
 
-    fn shift(&mut self, index: usize, token: &Token, to: usize, kind: usize) {
-        if !std::mem::replace(&mut self.has_moved[index], true) {
-            self.moved.push((index, token.node));
+    fn shift(&mut self, at: usize, to: usize, kind: usize) {
+        let Entry { index, token, .. } = &mut self.entries[at];
+        if !std::mem::replace(&mut self.has_moved[at], true) {
+            self.moved.push((at, token.node));
         }
         self.loads.shift(token, to);
-        self.tokens.shift(index, to, kind);
+        self.tokens.shift(*index, to, kind);
+        token.node = to;
     }
 }
 
