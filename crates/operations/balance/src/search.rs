@@ -2,11 +2,11 @@
 //!
 //! The search first takes the moves that gain the most per cost, and then lowers its demand step by
 //! step. When no single move is worth its cost, it swaps tokens. Finally, it takes back the moves
-//! that later moves have made unnecessary.
+//! that later moves have made unnecessary, or that a cheaper move can replace.
 //!
 //! Invariants:
 //! - Each move or swap lowers the imbalance by at least `WORTH_MIN` times its cost, and taking a
-//!   move back never raises the imbalance, so the search ends.
+//!   move back lowers the total cost without raising the imbalance, so the search ends.
 //! - A token changes only when the search moves that token, so the search can keep a copy.
 
 use protocol::random::mix;
@@ -21,6 +21,9 @@ const WORTHS: [f64; 7] = [8.0, 4.0, 2.0, 1.0, 0.5, 0.25, WORTH_MIN];
 const SWAP_BUDGET: usize = 1 << 19;
 /// The most tokens of a node that are considered for swaps with one other node.
 const SAMPLE_COUNT_MAX: usize = 48;
+/// The number of moves that one round may consider as replacements for other moves. In a cluster
+/// that exceeds this budget, a single move is too small a part of the plan to matter.
+const REPLACEMENT_BUDGET: usize = 1 << 19;
 /// A gain that is closer to zero is a rounding error.
 const ROUNDING: f64 = 1e-12;
 
@@ -54,23 +57,21 @@ struct Search<'a> {
     /// The movable tokens, in the order in which they are visited. A large cluster does not fit the
     /// processor's caches, so each pass must read its tokens from consecutive memory.
     entries: Vec<Entry>,
-    /// The positions of the entries that have moved, each with the node on which the entry began.
-    moved: Vec<(usize, usize)>,
-    has_moved: Vec<bool>,
 }
 
 struct Entry {
     /// The token's number in [`Tokens`].
     index: usize,
     token: Token,
+    /// The node on which the search found the token.
+    first: usize,
     cost: f64,
     destinations: Option<Box<[usize]>>,
 }
 
 pub(crate) fn improve(loads: Loads, tokens: &mut dyn Tokens) {
     let entries = entries(&loads, tokens);
-    let has_moved = vec![false; entries.len()];
-    let mut search = Search { loads, tokens, entries, moved: Vec::new(), has_moved };
+    let mut search = Search { loads, tokens, entries };
     for worth in WORTHS {
         search.move_singly(worth);
     }
@@ -95,7 +96,7 @@ fn entries(loads: &Loads, tokens: &dyn Tokens) -> Vec<Entry> {
             nodes.sort_unstable();
             nodes.into()
         });
-        Entry { index, token, cost: tokens.cost(&token, loads), destinations }
+        Entry { index, token, first: token.node, cost: tokens.cost(&token, loads), destinations }
     };
     order.into_iter().map(entry).collect()
 }
@@ -105,7 +106,7 @@ impl Search<'_> {
     fn move_singly(&mut self, worth: f64) -> bool {
         let (mut bargains, mut has_moved) = (self.loads.bargains(), false);
         for at in 0..self.entries.len() {
-            let (Entry { index, token, cost, destinations }, loads) =
+            let (Entry { index, token, cost, destinations, .. }, loads) =
                 (&self.entries[at], &self.loads);
             let demand = worth * cost - loads.gain_of_leaving(token);
             let candidates = match loads.candidates(token, demand, &bargains) {
@@ -200,33 +201,71 @@ impl Search<'_> {
         true
     }
 
-    /// Returns each moved token to its first node if that does no harm, beginning with the
-    /// costliest token. Returns true if any token has returned.
+    /// Returns each moved token to its first node if that does no harm, or if a cheaper move makes
+    /// up for the harm. Begins with the costliest token. Returns true if any token has returned.
     fn take_back(&mut self) -> bool {
-        let mut moved = self.moved.clone();
-        moved.sort_by_cached_key(|(at, _)| std::cmp::Reverse(self.entries[*at].cost.to_bits()));
+        let mut moved = Vec::from_iter(0..self.entries.len());
+        moved.retain(|at| self.entries[*at].has_moved());
+        moved.sort_by_cached_key(|at| std::cmp::Reverse(self.entries[*at].cost.to_bits()));
+        let search_count = REPLACEMENT_BUDGET / (self.entries.len() * self.loads.members.len() + 1);
         let mut has_returned = false;
-        for (at, first) in moved {
-            let Entry { index, token, .. } = &self.entries[at];
-            if token.node != first
-                && self.loads.gain(token, first) > -ROUNDING
-                && self.tokens.allows(*index, first)
-            {
+        for (rank, at) in moved.into_iter().enumerate() {
+            let Entry { index, token, first, .. } = self.entries[at];
+            if token.node == first || !self.tokens.allows(index, first) {
+                continue;
+            }
+            let harm = -self.loads.gain(&token, first);
+            let is_searched = harm >= ROUNDING && rank < search_count;
+            let replacement = is_searched.then(|| self.replacement(at, harm)).flatten();
+            if harm < ROUNDING || replacement.is_some() {
                 self.shift(at, first, 0);
                 has_returned = true;
+            }
+            if let Some((other_at, to)) = replacement {
+                let kind = largest(self.loads.gains(&self.entries[other_at].token, to));
+                self.shift(other_at, to, kind);
             }
         }
         has_returned
     }
 
+    /// Returns the cheapest move that would gain `harm` after the return of an entry, if that move
+    /// costs less than the return saves. A token that has already moved can move on for free.
+    fn replacement(&mut self, returning: usize, harm: f64) -> Option<(usize, usize)> {
+        let Entry { index, token, first, cost, .. } = self.entries[returning];
+        self.loads.shift(&token, first);
+        let (loads, tokens, mut best) = (&self.loads, &*self.tokens, (cost, None));
+        for (at, other) in self.entries.iter().enumerate() {
+            let cost = if other.has_moved() { 0.0 } else { other.cost };
+            if cost >= best.0 || tokens.partition(other.index) == tokens.partition(index) {
+                continue;
+            }
+            let demand = harm - ROUNDING - loads.gain_of_leaving(&other.token);
+            // The return may take space on `first`, which `allows` does not know yet.
+            let is_enough = |to: &&usize| {
+                ![first, other.token.node].contains(to)
+                    && loads.gain_of_arriving(&other.token, **to) >= demand
+                    && tokens.allows(other.index, **to)
+            };
+            if let Some(&to) = loads.members.iter().find(is_enough) {
+                best = (cost, Some((at, to)));
+            }
+        }
+        self.loads.shift(&Token { node: first, ..token }, token.node);
+        best.1
+    }
+
     fn shift(&mut self, at: usize, to: usize, kind: usize) {
         let Entry { index, token, .. } = &mut self.entries[at];
-        if !std::mem::replace(&mut self.has_moved[at], true) {
-            self.moved.push((at, token.node));
-        }
         self.loads.shift(token, to);
         self.tokens.shift(*index, to, kind);
         token.node = to;
+    }
+}
+
+impl Entry {
+    const fn has_moved(&self) -> bool {
+        self.token.node != self.first
     }
 }
 

@@ -72,6 +72,15 @@ fn a_large_and_a_small_replica_are_swapped_if_no_single_move_helps() {
 }
 
 #[test]
+fn a_move_is_replaced_by_a_cheaper_move_that_reaches_the_same_balance() {
+    let mut cluster = plain(2);
+    let sizes = [(1, 4), (1, 6), (1, 3), (2, 6)];
+    add_topic(&mut cluster, "t", sizes.map(|(broker, size)| partition(&[broker], size * GIB)));
+    let plan = planned(&cluster, Scope::All);
+    assert_eq!((plan.copied_bytes(), plan.shortfalls), (3 * GIB, Vec::new()));
+}
+
+#[test]
 fn a_small_cluster_with_little_data_copies_nothing() {
     let mut cluster = plain(2);
     add_topic(&mut cluster, "t", [partition(&[1], 1 << 20), partition(&[2], 0)]);
