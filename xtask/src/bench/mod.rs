@@ -271,6 +271,7 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         Chosen::Growth => bench.rounds(options, growth::visit, record)?,
         Chosen::Tls => bench.rounds(options, tls::visit, record)?,
         Chosen::Acls => bench.rounds(options, acls::visit, record)?,
+        Chosen::Balance => scripts::measure_balance(bench, options, record)?,
         Chosen::Connect => {
             let visit = |bench: &Bench, it, keep: Keep| CONNECT.visit(bench, None, it, keep);
             bench.rounds(options, visit, record)?;

@@ -36,6 +36,8 @@ pub(super) enum Chosen {
     Tls,
     /// The cost of ACLs and of logins, in rounds.
     Acls,
+    /// The balancer's plans, a drain, and the cost of watching a cluster.
+    Balance,
     /// The CPU time of client libraries, in rounds.
     Clients,
     /// Streams applications in Rust and in Java, in rounds.
@@ -209,6 +211,7 @@ impl Options {
                 "growth" => options.choose(Chosen::Growth)?,
                 "tls" => options.choose(Chosen::Tls)?,
                 "acls" => options.choose(Chosen::Acls)?,
+                "balance" => options.choose(Chosen::Balance)?,
                 "client" => options.choose(Chosen::Clients)?,
                 "streams" => options.choose(Chosen::Streams)?,
                 "connect" => options.choose(Chosen::Connect)?,
@@ -244,6 +247,7 @@ impl Options {
         // These take long, or repeat their measurements within a round.
         match self.chosen {
             Chosen::Failover
+            | Chosen::Balance
             | Chosen::Console
             | Chosen::Tiered
             | Chosen::Recovery
@@ -264,6 +268,7 @@ impl Options {
         let has_choice = matches!(
             self.chosen,
             Chosen::Acls
+                | Chosen::Balance
                 | Chosen::Cluster
                 | Chosen::Connect
                 | Chosen::Console
@@ -280,8 +285,8 @@ impl Options {
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for acls, cluster, connect, console, failover, groups, growth, \
-             neighbors, rates, schemas, streams, tiered, txn and zookeeper"
+            "read --only: it is for acls, balance, cluster, connect, console, failover, groups, \
+             growth, neighbors, rates, schemas, streams, tiered, txn and zookeeper"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
@@ -334,8 +339,8 @@ impl Options {
         ensure!(
             is_first,
             "read arguments: one of txn, cluster, rates, neighbors, failover, tls, acls, client, \
-             streams, connect, console, zookeeper, groups, growth, schemas, tiered, --recovery, \
-             --slow-disk, --scale, --build, --again"
+             streams, connect, console, zookeeper, groups, growth, schemas, tiered, balance, \
+             --recovery, --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

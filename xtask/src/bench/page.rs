@@ -28,6 +28,7 @@ const PAGES: &[&str] = &[
     "docs/performance/README.md",
     "docs/performance/broker.md",
     "docs/performance/cluster.md",
+    "docs/performance/balancing.md",
     "docs/performance/groups.md",
     "docs/performance/client.md",
     "docs/performance/streams.md",

@@ -1,6 +1,6 @@
-//! `cargo xtask bench connect`, `console`, `groups`, `schemas`, `tiered` and `zookeeper`. In the
-//! results, the server `kafka` stands for the [baseline](super::servers::baseline) of the
-//! scenario.
+//! `cargo xtask bench balance`, `connect`, `console`, `groups`, `schemas`, `tiered` and
+//! `zookeeper`. In the results, the server `kafka` stands for the
+//! [baseline](super::servers::baseline) of the scenario.
 //!
 //! The scenarios are in `benches/NAME/main.py`, which starts its processes with the harness of
 //! `tests/compat` and prints a JSON object of figures.
@@ -22,6 +22,23 @@ pub(super) struct Script {
     /// Each scenario and its figures.
     scenarios: &'static [(&'static str, &'static [&'static str])],
 }
+
+const BALANCE: Script = Script {
+    name: "balance",
+    scenarios: &[
+        ("join", &["copied_gib", "share_gib", "ratio"]),
+        ("drain", &["seconds", "quiet_p99_ms", "p99_ms", "p99_ratio"]),
+    ],
+};
+
+const BALANCE_WITHOUT_BASELINE: Script = Script {
+    name: "balance",
+    scenarios: &[
+        ("optimum", &["mean_ratio", "max_ratio"]),
+        ("plan", &["seconds", "resident_mib", "small_s", "growth"]),
+        ("idle", &["off_percent", "heal_percent", "continuous_percent"]),
+    ],
+};
 
 pub(super) const CONNECT: Script = Script {
     name: "connect",
@@ -116,6 +133,22 @@ pub(super) const ZOOKEEPER: Script = Script {
         ("failover", &["median_ms", "max_ms"]),
     ],
 };
+
+/// Builds the planner's program, and measures all rounds of the balancer's scenarios.
+///
+/// # Errors
+/// As [`Script::measure_with_load`].
+pub(super) fn measure_balance(bench: &Bench, options: &Options, record: &mut Record) -> Result<()> {
+    let planner = workspace::built_for_release(bench.root, "load-balance")?;
+    let visit = |bench: &Bench, server, keep: Keep| {
+        BALANCE.visit(bench, Some(&planner), server, &mut *keep)?;
+        if server == Server::Kafka {
+            return Ok(());
+        }
+        BALANCE_WITHOUT_BASELINE.visit(bench, Some(&planner), server, keep)
+    };
+    bench.rounds(options, visit, record)
+}
 
 /// Measures one server in the scenarios of tiered storage that it takes part in.
 ///

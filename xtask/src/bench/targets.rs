@@ -54,6 +54,37 @@ pub(super) const TARGETS: &[Target] = &[
     ("cluster: a rolling restart delays a record by at most 300 ms", |it| {
         worst(it, "failover-restart", "java_ms", 300.0)
     }),
+    (
+        "balancer: copies at most 1.2 times a new broker's share, and a third of Kafka's bytes",
+        |it| {
+            Some(
+                at_most(it, "balance-join", "ratio", 1.2)?
+                    & at_most_kafkas(it, "balance-join", "copied_gib", 1.0 / 3.0)?,
+            )
+        },
+    ),
+    ("balancer: copies at most 1.3 times the optimum on average", |it| {
+        at_most(it, "balance-optimum", "mean_ratio", 1.3)
+    }),
+    ("balancer: plans 200,000 partitions in 5 s, 256 MiB and 15 times the time of 20,000", |it| {
+        Some(
+            at_most(it, "balance-plan", "seconds", 5.0)?
+                & at_most(it, "balance-plan", "resident_mib", 256.0)?
+                & at_most(it, "balance-plan", "growth", 15.0)?,
+        )
+    }),
+    ("balancer: a drain takes at most 1.5 times as long as Kafka's without a throttle", |it| {
+        at_most_kafkas(it, "balance-drain", "seconds", 1.5)
+    }),
+    ("balancer: a drain at most doubles the producers' p99", |it| {
+        at_most(it, "balance-drain", "p99_ratio", 2.0)
+    }),
+    ("balancer: watches 10,000 idle partitions with at most 0.5 % of a core", |it| {
+        Some(
+            at_most(it, "balance-idle", "heal_percent", 0.5)?
+                & at_most(it, "balance-idle", "continuous_percent", 0.5)?,
+        )
+    }),
     ("share groups: at most a third of Kafka's CPU per record", |it| {
         at_most_kafkas(it, "groups-batches", "cpu_us", 1.0 / 3.0)
     }),

@@ -355,6 +355,7 @@ const LAYERS: &[Layer] = &[
     chore("compat-storage", &["protocol", "storage"]),
     chore("fuzz-targets", &["protocol", "security", "znode", "schema-formats"]),
     chore("fuzz", &["fuzz-targets"]),
+    chore("load-balance", &["balance"]),
     chore("load-klamm", &["client"]),
     chore("load-streams", &["client", "streams"]),
     chore("load-groups", &["client"]),

@@ -23,6 +23,7 @@ pub(super) const PUBLISHED: &[Table] = &[
     Table { name: "sizing", peer: Some("Kafka"), workloads: SIZING },
     Table { name: "broker", peer: Some("Kafka"), workloads: BROKER },
     Table { name: "cluster", peer: Some("Kafka"), workloads: CLUSTER },
+    Table { name: "balancing", peer: Some("Kafka"), workloads: BALANCING },
     Table { name: "groups", peer: Some("Kafka"), workloads: GROUPS },
     Table { name: "streams", peer: Some("Kafka Streams"), workloads: STREAMS },
     Table { name: "connect", peer: Some("Kafka Connect"), workloads: CONNECT },
@@ -125,6 +126,22 @@ const CLUSTER: &[Workload] = &[
     ("failover-kill", "the node with the active controller is killed", &[WAIT]),
     ("failover-suspend", "a node without the active controller hangs", &[WAIT]),
     ("failover-suspend-active", "the node with the active controller hangs", &[WAIT]),
+];
+
+const BALANCING: &[Workload] = &[
+    (
+        "balance-join",
+        "a seventh broker joins",
+        &[("copied_gib", "copied, GiB", 0), ("share_gib", "on the new broker afterward, GiB", 0)],
+    ),
+    (
+        "balance-optimum",
+        "200 small random clusters are balanced",
+        &[
+            ("mean_ratio", "copied bytes relative to the optimum, mean", 2),
+            ("max_ratio", "the same for the worst cluster", 2),
+        ],
+    ),
 ];
 
 const GROUPS: &[Workload] = &[

@@ -399,6 +399,44 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
         ],
     ),
     ("tiered-idle", &[("listings", "listings", 0), ("requests", "other requests", 0)]),
+    (
+        "balance-join",
+        &[
+            ("copied_gib", "copied, GiB", 0),
+            ("share_gib", "on the new broker afterward, GiB", 0),
+            ("ratio", "copied / on the new broker", 2),
+        ],
+    ),
+    (
+        "balance-optimum",
+        &[("mean_ratio", "copied / optimum, mean", 2), ("max_ratio", "the same, maximum", 2)],
+    ),
+    (
+        "balance-plan",
+        &[
+            ("seconds", "200,000 partitions: time, s", 2),
+            ("resident_mib", "200,000 partitions: peak resident memory, MiB", 0),
+            ("small_s", "20,000 partitions: time, s", 2),
+            ("growth", "time for 200,000 / time for 20,000", 1),
+        ],
+    ),
+    (
+        "balance-drain",
+        &[
+            ("seconds", "time until the broker is empty, s", 1),
+            ("quiet_p99_ms", "acknowledgement before the drain, p99, ms", 2),
+            ("p99_ms", "acknowledgement during the drain, p99, ms", 2),
+            ("p99_ratio", "p99 during / before the drain", 2),
+        ],
+    ),
+    (
+        "balance-idle",
+        &[
+            ("off_percent", "CPU of all brokers in mode `off`, % of a core", 2),
+            ("heal_percent", "added by `heal`", 2),
+            ("continuous_percent", "added by `continuous`", 2),
+        ],
+    ),
     ("zookeeper-read", ZOOKEEPER_REQUESTS),
     ("zookeeper-write", ZOOKEEPER_REQUESTS),
     (
