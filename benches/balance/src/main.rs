@@ -9,8 +9,9 @@
 #![forbid(unsafe_code)]
 
 use std::error::Error;
+use std::fs;
+use std::io::{self, Write as _};
 use std::time::Instant;
-use std::{fs, io};
 
 use balance::{
     Broker, Cluster, DirectoryState, Partition, Replica, ReplicaState, Settings, Space, Topic,
@@ -31,9 +32,10 @@ fn main() -> Result<()> {
             .map(|step| format!(r#"["{}",{},{:?}]"#, step.topic, step.partition, step.brokers())),
     );
     let (bytes, moves) = (plan.copied_bytes(), moves.join(","));
-    println!(
+    writeln!(
+        io::stdout(),
         r#"{{"seconds":{seconds},"resident_mib":{resident_mib},"bytes":{bytes},"moves":[{moves}]}}"#
-    );
+    )?;
     Ok(())
 }
 
