@@ -142,6 +142,28 @@ const BALANCING: &[Workload] = &[
             ("max_ratio", "the same for the worst cluster", 2),
         ],
     ),
+    (
+        "balance-plan",
+        "a plan for 100 brokers and 200,000 partitions",
+        &[("seconds", "time, s", 1), ("growth", "time relative to 20,000 partitions", 1), RESIDENT],
+    ),
+    (
+        "balance-drain",
+        "one of four brokers is drained under load",
+        &[
+            ("seconds", "time, s", 1),
+            ("quiet_p99_ms", "p99 of the acknowledgement before the drain, ms", 1),
+            ("p99_ms", "the same during the drain, ms", 1),
+        ],
+    ),
+    (
+        "balance-idle",
+        "the balancer watches 10,000 idle partitions",
+        &[
+            ("heal_percent", "CPU in mode `heal`, % of a core", 2),
+            ("continuous_percent", "CPU in mode `continuous`, % of a core", 2),
+        ],
+    ),
 ];
 
 const GROUPS: &[Workload] = &[
