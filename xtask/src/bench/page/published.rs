@@ -23,6 +23,7 @@ pub(super) const PUBLISHED: &[Table] = &[
     Table { name: "sizing", peer: Some("Kafka"), workloads: SIZING },
     Table { name: "broker", peer: Some("Kafka"), workloads: BROKER },
     Table { name: "cluster", peer: Some("Kafka"), workloads: CLUSTER },
+    Table { name: "balancing", peer: Some("Kafka"), workloads: BALANCING },
     Table { name: "groups", peer: Some("Kafka"), workloads: GROUPS },
     Table { name: "streams", peer: Some("Kafka Streams"), workloads: STREAMS },
     Table { name: "connect", peer: Some("Kafka Connect"), workloads: CONNECT },
@@ -125,6 +126,44 @@ const CLUSTER: &[Workload] = &[
     ("failover-kill", "the node with the active controller is killed", &[WAIT]),
     ("failover-suspend", "a node without the active controller hangs", &[WAIT]),
     ("failover-suspend-active", "the node with the active controller hangs", &[WAIT]),
+];
+
+const BALANCING: &[Workload] = &[
+    (
+        "balance-join",
+        "a seventh broker joins",
+        &[("copied_gib", "copied, GiB", 0), ("share_gib", "on the new broker afterward, GiB", 0)],
+    ),
+    (
+        "balance-optimum",
+        "200 small random clusters are balanced",
+        &[
+            ("mean_ratio", "copied bytes relative to the optimum, mean", 2),
+            ("max_ratio", "the same for the worst cluster", 2),
+        ],
+    ),
+    (
+        "balance-plan",
+        "a plan for 100 brokers and 200,000 partitions",
+        &[("seconds", "time, s", 1), ("growth", "time relative to 20,000 partitions", 1), RESIDENT],
+    ),
+    (
+        "balance-drain",
+        "one of four brokers is drained under load",
+        &[
+            ("seconds", "time, s", 1),
+            ("quiet_p99_ms", "p99 of the acknowledgement before the drain, ms", 1),
+            ("p99_ms", "the same during the drain, ms", 1),
+        ],
+    ),
+    (
+        "balance-idle",
+        "the balancer watches 10,000 idle partitions",
+        &[
+            ("heal_percent", "CPU in mode `heal`, % of a core", 2),
+            ("continuous_percent", "CPU in mode `continuous`, % of a core", 2),
+        ],
+    ),
 ];
 
 const GROUPS: &[Workload] = &[
