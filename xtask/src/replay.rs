@@ -12,16 +12,17 @@ use anyhow::{Context, Result, ensure};
 use crate::workspace;
 
 const TARGET: &str = "target/replay";
+const SUBJECTS: [&str; 3] = ["--streams", "--tier", "--balancer"];
 const SEEDED_RUNTIME: &str = "--cfg tokio_unstable";
 
-/// Runs `sim --cluster`, or `--streams` or `--tier` if the arguments start with that option, in two
-/// processes, and compares their output.
+/// Runs `sim --cluster`, or another of the [`SUBJECTS`] if the arguments start with that option, in
+/// two processes, and compares their output.
 ///
 /// # Errors
 /// When it does not build, a promise is broken, or the runs differ.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     let simulation = seeded_simulation(root)?;
-    let has_subject = arguments.first().is_some_and(|it| it == "--streams" || it == "--tier");
+    let has_subject = arguments.first().is_some_and(|it| SUBJECTS.contains(&it.as_str()));
     let once = || {
         let mut program = Command::new(&simulation);
         workspace::output(program.args((!has_subject).then_some("--cluster")).args(arguments))

@@ -45,6 +45,7 @@ pub use cluster::application::{
     Host, QueueCounters, RegistryCounters, StreamsCounters, StreamsOutcome, Testbed, TierCounters,
     run_degraded, run_queue, run_registry, run_streams, run_testbed, run_tier,
 };
+pub use cluster::balancer::{Counters as BalancerCounters, run_balancer};
 pub use cluster::{run_cluster, run_cluster_with_failing_disks, run_cluster_with_latency};
 pub use cores::{CoresCounters, CoresOutcome, run_cores};
 pub use counters::Counters;

@@ -10,7 +10,10 @@
     reason = "the reports are for the person who started it"
 )]
 
-use sim::{Outcome, QueueCounters, RegistryCounters, StreamsCounters, TierCounters, Violation};
+use sim::{
+    BalancerCounters, Outcome, QueueCounters, RegistryCounters, StreamsCounters, TierCounters,
+    Violation,
+};
 use std::fmt::Display;
 use std::ops::{AddAssign, Range};
 use std::process::ExitCode;
@@ -25,6 +28,7 @@ usage: sim [SUBJECT] --seed N [--steps M] [--count K]
   --queue    the workers of a share group on that cluster
   --registry three schema registries on that cluster
   --tier     tiered storage on that cluster, with an object store that has faults
+  --balancer five brokers whose balancers heal and balance the cluster
   --cores    only the cores of several brokers and controllers
   --seed N   the first seed
   --steps M  faults in each run; 12 if not given; the cores have their own number
@@ -45,6 +49,7 @@ enum Subject {
     Queue,
     Registry,
     Tier,
+    Balancer,
     Cores,
 }
 
@@ -90,6 +95,13 @@ fn main() -> ExitCode {
         Subject::Tier => {
             run_application("--tier", sim::run_tier, TierCounters::too_few, seeds, &arguments)
         }
+        Subject::Balancer => run_application(
+            "--balancer",
+            sim::run_balancer,
+            BalancerCounters::too_few,
+            seeds,
+            &arguments,
+        ),
         Subject::Cores => run_cores(seeds, arguments.count),
     }
 }
@@ -208,6 +220,7 @@ fn parse(arguments: &[String]) -> Option<Arguments> {
         Some((first, rest)) if first == "--queue" => (Subject::Queue, rest),
         Some((first, rest)) if first == "--registry" => (Subject::Registry, rest),
         Some((first, rest)) if first == "--tier" => (Subject::Tier, rest),
+        Some((first, rest)) if first == "--balancer" => (Subject::Balancer, rest),
         _ => (Subject::Node, arguments),
     };
     let mut parsed = Arguments { subject, seed: 0, steps: STEPS, count: 1 };

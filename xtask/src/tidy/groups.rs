@@ -38,7 +38,7 @@ const GROUPS: &[(&str, &[&str])] = &[
             "tools",
         ],
     ),
-    ("sim", &["base", "log", "node", "client", "streams", "schema"]),
+    ("sim", &["base", "log", "node", "client", "streams", "schema", "operations"]),
 ];
 
 /// A crate outside the groups, or its dependencies on groups that it may not use.

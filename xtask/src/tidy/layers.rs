@@ -349,6 +349,7 @@ const LAYERS: &[Layer] = &[
             "streams",
             "schema-registry",
             "objects",
+            "inspection",
         ],
     ),
     chore("compat-quorum", &["protocol", "raft", "metadata", "storage", "quorum"]),

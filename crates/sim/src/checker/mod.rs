@@ -16,6 +16,7 @@ mod high_watermark;
 mod indexes;
 mod last_stable_offset;
 mod metadata_quorum;
+pub(crate) mod moves;
 mod once;
 mod one_leader;
 mod one_marker;

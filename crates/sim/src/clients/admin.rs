@@ -20,6 +20,7 @@ use protocol::{ErrorCode, Uuid};
 
 const NAME: &str = "admin";
 const PARTITION_COUNT_MAX: i32 = 6;
+const REPLICA_COUNT_MAX: usize = 3;
 
 /// A topic that every run begins with.
 struct FirstTopic {
@@ -111,7 +112,7 @@ impl Admin {
             topics: vec![CreatableTopic {
                 name: name.into(),
                 num_partitions: count,
-                replication_factor: self.parts.brokers.len() as i16,
+                replication_factor: self.parts.brokers.len().min(REPLICA_COUNT_MAX) as i16,
                 configs: configs.iter().map(config).collect(),
                 ..CreatableTopic::default()
             }],

@@ -19,6 +19,7 @@ use protocol::generated::{
     FindCoordinatorRequest, ListOffsetsRequest, MetadataRequest, OffsetFetchRequest,
 };
 use protocol::records::RecordView;
+use protocol::topic_names::BALANCER;
 use protocol::wire::Reader;
 use protocol::{ErrorCode, Uuid};
 use std::collections::BTreeMap;
@@ -87,14 +88,14 @@ impl Auditor {
         false
     }
 
-    /// All topics but internal ones, by id: names and numbers of partitions.
+    /// All topics that clients write, by id: names and numbers of partitions.
     async fn topics(&mut self, broker: i32) -> Option<BTreeMap<Uuid, (String, i32)>> {
         let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
         let answer = self.connections.send(Receiver::Broker(broker), 12, &request).await?;
         let response = answer.decode().ok()?;
         let topics = response.topics.iter().filter(|topic| !topic.is_internal);
         let named = topics.filter_map(|topic| {
-            let name = topic.name.as_ref()?.to_string();
+            let name = topic.name.as_deref().filter(|name| *name != BALANCER)?.to_owned();
             Some((topic.topic_id, (name, topic.partitions.len() as i32)))
         });
         Some(named.collect())

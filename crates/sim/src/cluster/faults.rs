@@ -8,7 +8,7 @@
 //! With `flush.messages=1` records must also survive when all nodes lose power at once. In runs
 //! with that setting, one fault of each phase is such an outage.
 
-use super::layout::{BROKERS, Layout, address, has_power_outages};
+use super::layout::{Layout, address, has_power_outages};
 use super::machines::Machines;
 use crate::clients::{CLIENTS, ClientParts};
 use crate::faults::{calm, slow};
@@ -52,6 +52,7 @@ enum Fault {
 pub(super) struct Faults<'r> {
     random: &'r Random,
     nodes: Vec<i32>,
+    brokers: &'static [i32],
     parts: ClientParts,
     /// The only broker that may lose what it has not synced; none if brokers are only killed.
     victim: Option<i32>,
@@ -62,10 +63,12 @@ pub(super) struct Faults<'r> {
 
 impl<'r> Faults<'r> {
     pub(super) fn new(layout: Layout, random: &'r Random, parts: &ClientParts) -> Self {
-        let victim = BROKERS[random.below(BROKERS.len())];
+        let brokers = layout.brokers();
+        let victim = brokers[random.below(brokers.len())];
         Self {
             random,
             nodes: layout.nodes(),
+            brokers,
             parts: parts.clone(),
             victim: happens(random, 60).then_some(victim),
             only_kills: false,
@@ -154,7 +157,7 @@ impl<'r> Faults<'r> {
                     machines.disk(id).resume();
                 }
                 Fault::FailedSync(id) => machines.cancel_sync_failure(id),
-                Fault::KillAll => BROKERS.into_iter().for_each(|id| machines.start(id)),
+                Fault::KillAll => self.brokers.iter().for_each(|id| machines.start(*id)),
                 Fault::Slow if !self.is_under_way(&Fault::Slow) => {
                     machines.network().set_faults(calm());
                 }
@@ -170,7 +173,7 @@ impl<'r> Faults<'r> {
     fn draw(&self) -> Fault {
         let random = self.random;
         if self.only_kills {
-            let broker = Fault::Kill(BROKERS[random.below(BROKERS.len())]);
+            let broker = Fault::Kill(self.brokers[random.below(self.brokers.len())]);
             return if happens(random, 15) { Fault::KillAll } else { broker };
         }
         let node = self.nodes[random.below(self.nodes.len())];
@@ -179,7 +182,7 @@ impl<'r> Faults<'r> {
         others.remove(&address(node));
         let others: Vec<IpAddr> = others.into_iter().collect();
         let (own, other) = (address(node), others[random.below(others.len())]);
-        let is_broker = BROKERS.contains(&node);
+        let is_broker = self.brokers.contains(&node);
         match (random.below(16), self.victim) {
             (0..=2, Some(victim)) if is_broker => Fault::PowerLoss(victim),
             (0..=2, None) if is_broker => Fault::Kill(node),
@@ -220,7 +223,7 @@ impl<'r> Faults<'r> {
         match fault {
             Fault::PowerLoss(id) => machines.cut_power(*id),
             Fault::Kill(id) => machines.kill(*id),
-            Fault::KillAll => BROKERS.into_iter().for_each(|id| machines.kill(id)),
+            Fault::KillAll => self.brokers.iter().for_each(|id| machines.kill(*id)),
             Fault::Stop(id) => machines.stop(*id),
             Fault::FailedSync(id) => machines.fail_sync(*id),
             Fault::Full(id) => machines.disk(*id).set_capacity(Some(0)),

@@ -1,5 +1,5 @@
 //! Nodes of a cluster and their roles: three brokers and three controllers, on three machines or on
-//! six.
+//! six. The balancer's profile has five brokers.
 
 use crate::clients::PORT;
 use crate::random;
@@ -15,6 +15,7 @@ use storage::directories::NodeIdentity;
 
 pub(super) const DATA: &str = "/data";
 pub(super) const BROKERS: [i32; 3] = [1, 2, 3];
+const FIVE_BROKERS: [i32; 5] = [1, 2, 3, 4, 5];
 const CONTROLLERS: [i32; 3] = [101, 102, 103];
 const CONTROLLER_PORT: u16 = PORT + 1;
 
@@ -60,6 +61,8 @@ pub(super) enum Layout {
     Combined,
     /// Controllers have machines of their own.
     Separate,
+    /// There are five brokers, so that replicas can move. The first three are also controllers.
+    Wide,
 }
 
 /// Whether all topics of a run have `flush.messages=1`, the internal ones included, and all nodes
@@ -80,9 +83,16 @@ impl Layout {
         }
     }
 
+    pub(super) const fn brokers(self) -> &'static [i32] {
+        match self {
+            Self::Combined | Self::Separate => &BROKERS,
+            Self::Wide => &FIVE_BROKERS,
+        }
+    }
+
     pub(super) const fn controllers(self) -> [i32; 3] {
         match self {
-            Self::Combined => BROKERS,
+            Self::Combined | Self::Wide => BROKERS,
             Self::Separate => CONTROLLERS,
         }
     }
@@ -90,7 +100,7 @@ impl Layout {
     /// All nodes, brokers first.
     pub(super) fn nodes(self) -> Vec<i32> {
         match self {
-            Self::Combined => BROKERS.to_vec(),
+            Self::Combined | Self::Wide => self.brokers().to_vec(),
             Self::Separate => [BROKERS, CONTROLLERS].concat(),
         }
     }
@@ -102,11 +112,12 @@ impl Layout {
             format!("PLAINTEXT://{host}:{PORT}"),
             format!("CONTROLLER://{host}:{CONTROLLER_PORT}"),
         );
-        let (roles, listeners) = match (self, BROKERS.contains(&id)) {
-            (Self::Combined, _) => ("broker,controller", format!("{client},{controller}")),
-            (Self::Separate, true) => ("broker", client),
-            (Self::Separate, false) => ("controller", controller),
-        };
+        let (roles, listeners) =
+            match (self.brokers().contains(&id), self.controllers().contains(&id)) {
+                (true, true) => ("broker,controller", format!("{client},{controller}")),
+                (true, false) => ("broker", client),
+                (false, _) => ("controller", controller),
+            };
         let quorum = self.controllers().map(|id| format!("{}:{CONTROLLER_PORT}", address(id)));
         let quorum = quorum.join(",");
         let flush = if has_power_outages(seed) { "log.flush.interval.messages=1\n" } else { "" };

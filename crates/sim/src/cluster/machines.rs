@@ -10,6 +10,7 @@ use crate::clients::ClientParts;
 use crate::random;
 use crate::world::{SimulatedWallClock, WALL_ORIGIN_MS};
 use broker::node::{Node, NodeDirectories};
+use broker::node_context::NodeContext;
 use config::BrokerConfig;
 use context::clock::Clock;
 use context::environment::Environment;
@@ -32,7 +33,7 @@ use storage::checkpoint::CleanShutdown;
 use storage::disk::simulated::{Fault, HaltingDisk, Operation, SimulatedDisk, poll_once};
 use storage::disk::{Disk, DiskErrorKind};
 use tokio::runtime::Handle;
-use tokio::sync::oneshot;
+use tokio::sync::{mpsc, oneshot};
 use tokio::task::{JoinHandle, spawn};
 
 pub(super) struct Machines {
@@ -40,6 +41,17 @@ pub(super) struct Machines {
     machines: BTreeMap<i32, Machine>,
     life_count: u32,
     account: Option<Account>,
+    /// A node that nothing starts, whatever faults end.
+    pub(super) absent: Option<i32>,
+    /// Receives each node that has become ready, so that other code can run in its process.
+    pub(super) processes: Option<mpsc::UnboundedSender<Process>>,
+}
+
+/// The process of a node that is ready.
+pub(super) struct Process {
+    pub(super) node: Arc<NodeContext>,
+    /// Completes when the process ends.
+    pub(super) end: oneshot::Receiver<()>,
 }
 
 struct Machine {
@@ -83,7 +95,7 @@ impl Machines {
                 Machine { disk, file, is_wanted: false, is_cache_wrong: false, life: None },
             );
         }
-        Self { parts: parts.clone(), machines, life_count: 0, account: None }
+        Self::of(machines, parts)
     }
 
     /// Machines on the network of `parts`, whose disks are copies of these. No node runs on them.
@@ -96,7 +108,12 @@ impl Machines {
             life: None,
         };
         let machines = self.machines.iter().map(|(id, machine)| (*id, copy(machine))).collect();
-        Self { parts: parts.clone(), machines, life_count: 0, account: None }
+        Self::of(machines, parts)
+    }
+
+    fn of(machines: BTreeMap<i32, Machine>, parts: &ClientParts) -> Self {
+        let (life_count, account, absent, processes) = Default::default();
+        Self { parts: parts.clone(), machines, life_count, account, absent, processes }
     }
 
     pub(super) fn config(&self, id: i32) -> BrokerConfig {
@@ -113,6 +130,9 @@ impl Machines {
 
     /// Starts a node, and again whenever it has ended by itself.
     pub(super) fn start(&mut self, id: i32) {
+        if self.absent == Some(id) {
+            return;
+        }
         let machine = self.machine(id);
         machine.is_wanted = true;
         if machine.life.is_none() {
@@ -272,7 +292,8 @@ impl Machines {
             }),
         };
         let (stop, stopping) = oneshot::channel();
-        let task = spawn(live(environment, machine.file.clone(), stopping, Arc::clone(&is_ready)));
+        let (file, processes) = (machine.file.clone(), self.processes.clone());
+        let task = spawn(live(environment, file, stopping, Arc::clone(&is_ready), processes));
         self.machine(id).life = Some(Life { disk, is_dead, is_ready, stop: Some(stop), task });
         self.parts.record("node", &format!("{id} starts"));
         self.parts.checker.lock().node_starts();
@@ -311,6 +332,7 @@ async fn live(
     file: String,
     mut stopping: oneshot::Receiver<()>,
     is_ready: Arc<AtomicBool>,
+    processes: Option<mpsc::UnboundedSender<Process>>,
 ) -> Result<(), String> {
     let config = Arc::new(config(&file));
     let claimed = NodeDirectories::claim(&environment.disk, &config, &environment.random).await;
@@ -318,6 +340,11 @@ async fn live(
     let node = Node::start(environment, config, directories).await;
     let mut node = node.map_err(|error| error.to_string())?;
     is_ready.store(true, Ordering::Relaxed);
+    let (_alive, end) = oneshot::channel();
+    if let Some(processes) = processes {
+        // The receiver is gone only when the run is over.
+        let _ = processes.send(Process { node: Arc::clone(&node.context), end });
+    }
     let failure = tokio::select! {
         biased;
         _ = &mut stopping => None,

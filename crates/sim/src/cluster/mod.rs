@@ -16,6 +16,7 @@
 //! here several nodes wait for the controller.
 
 pub(crate) mod application;
+pub(crate) mod balancer;
 mod decay;
 mod disks;
 mod faults;
@@ -92,11 +93,20 @@ fn run(
     properties: &str,
     live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>,
 ) -> Outcome {
+    run_with_layout(seed, Layout::of_seed(seed), properties, live)
+}
+
+fn run_with_layout(
+    seed: u64,
+    layout: Layout,
+    properties: &str,
+    live: impl AsyncFnOnce(&mut Cluster) -> Result<(), String>,
+) -> Outcome {
     panics::listen();
     let runtime = random::runtime(seed);
     let checker = SharedChecker::default();
     runtime.block_on(async {
-        let mut cluster = Cluster::new(seed, properties, &checker).await;
+        let mut cluster = Cluster::new(seed, layout, properties, &checker).await;
         let _capture = logging::capture(&cluster.parts);
         if let Err(message) = live(&mut cluster).await {
             cluster.parts.tell_time();
@@ -116,13 +126,12 @@ fn run(
 }
 
 impl Cluster {
-    async fn new(seed: u64, properties: &str, checker: &SharedChecker) -> Self {
-        let layout = Layout::of_seed(seed);
+    async fn new(seed: u64, layout: Layout, properties: &str, checker: &SharedChecker) -> Self {
         let parts = ClientParts {
             seed,
             life: 0,
             network: MemoryNetwork::new(random::number(seed, "network"), calm()),
-            brokers: Arc::new(BROKERS.map(|id| (id, address(id))).into_iter().collect()),
+            brokers: Arc::new(layout.brokers().iter().map(|&id| (id, address(id))).collect()),
             timers: Timers::start(),
             checker: checker.clone(),
             healed: Arc::new(AtomicBool::new(false)),

@@ -27,7 +27,7 @@ pub(super) async fn wait(parts: &ClientParts, machines: &mut Machines) -> Result
         machines.tend().await;
         match machines.stopping() {
             Some(id) => Err(format!("{id} does not stop")),
-            None => check(&mut connections).await,
+            None => check(parts, &mut connections).await,
         }
     })
     .await
@@ -40,7 +40,7 @@ pub(super) async fn wait(parts: &ClientParts, machines: &mut Machines) -> Result
 /// With a partition that lacks a replica, when that does not end in time.
 pub(super) async fn wait_for_replicas(parts: &ClientParts) -> Result<(), String> {
     let mut connections = ClientConnections::new(parts, "observer of replicas");
-    until(async || check_replicas(&mut connections, BROKERS[0]).await).await
+    until(async || check_replicas(parts, &mut connections, BROKERS[0]).await).await
 }
 
 /// Waits for a condition; returns its last error if it does not hold in time.
@@ -59,10 +59,10 @@ pub(super) async fn until(
     }
 }
 
-async fn check(connections: &mut ClientConnections) -> Result<(), String> {
+async fn check(parts: &ClientParts, connections: &mut ClientConnections) -> Result<(), String> {
     let mut active = None;
-    for broker in BROKERS {
-        check_replicas(connections, broker).await?;
+    for &broker in parts.brokers.keys() {
+        check_replicas(parts, connections, broker).await?;
         let said = check_quorum(connections, broker).await?;
         let first = *active.get_or_insert(said);
         if first != said {
@@ -72,12 +72,16 @@ async fn check(connections: &mut ClientConnections) -> Result<(), String> {
     Ok(())
 }
 
-async fn check_replicas(connections: &mut ClientConnections, broker: i32) -> Result<(), String> {
+async fn check_replicas(
+    parts: &ClientParts,
+    connections: &mut ClientConnections,
+    broker: i32,
+) -> Result<(), String> {
     let request = MetadataRequest { topics: None, ..MetadataRequest::default() };
     let answer = connections.send(Receiver::Broker(broker), 12, &request).await;
     let answer = answer.ok_or_else(|| format!("{broker} does not answer"))?;
     let response = answer.decode().map_err(|error| error.to_string())?;
-    if response.brokers.len() != BROKERS.len() {
+    if response.brokers.len() != parts.brokers.len() {
         return Err(format!("{broker} knows {} brokers", response.brokers.len()));
     }
     for topic in &response.topics {

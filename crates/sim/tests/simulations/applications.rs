@@ -76,6 +76,15 @@ fn tiered_records_stay_readable_and_no_object_leaks() {
 }
 
 #[test]
+fn balancers_heal_and_refill_a_broker_without_a_loss_or_a_leftover_throttle() {
+    let outcome = sim::run_balancer(1, 2);
+    expect_none(1, outcome.violation);
+    let total = outcome.counters;
+    assert!(total.healed == 1 && total.copies > 5 && total.throttles > 0, "{total}");
+    assert!(total.leader_moves > 0 && total.acked > 100, "{total}");
+}
+
+#[test]
 fn a_commit_to_an_unavailable_partition_times_out_and_is_repeated() {
     check(&["in"], async |mut testbed| {
         let out = NewTopic { name: "out".into(), assignment: vec![vec![3]], ..NewTopic::default() };
