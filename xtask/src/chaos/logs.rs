@@ -13,6 +13,7 @@ use super::event::{Copied, Position, Record};
 use super::nodes::Nodes;
 use crate::workspace;
 
+pub(super) const METADATA_TOPIC: &str = "__cluster_metadata";
 pub(super) const OFFSETS_TOPIC: &str = "__consumer_offsets";
 
 /// Segments of each replica in order, by partition (`a-0`) and broker.
@@ -137,6 +138,15 @@ impl Logs {
             }
         }
         Ok(commits)
+    }
+
+    /// The decoded records of the first broker's metadata log.
+    ///
+    /// # Errors
+    /// When `klamm dump-log` fails.
+    pub(super) fn metadata(&self, program: &Path) -> Result<String> {
+        let mut dumped = self.dumped(program, METADATA_TOPIC, "--cluster-metadata-decoder")?;
+        Ok(dumped.pop().context("find the metadata log")?.1)
     }
 
     /// The output of `klamm dump-log` for each partition of a topic.

@@ -2,6 +2,7 @@
 //! acknowledged stays, once and in order, on all replicas. `docs/internals/tests.md` describes a
 //! run.
 
+mod balancer;
 mod checker;
 mod clients;
 mod cluster;
@@ -78,6 +79,7 @@ pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
         Options { is_cut: true, .. } => "cut".to_owned(),
         Options { has_disk_faults: true, .. } => format!("disks-seed-{seed}"),
         Options { is_network: true, .. } => format!("network-seed-{seed}"),
+        Options { has_balancer: true, .. } => format!("balancer-seed-{seed}"),
         Options { has_tier: true, .. } => format!("tier-seed-{seed}"),
         Options { is_secure: true, .. } => format!("secure-seed-{seed}"),
         _ => format!("seed-{seed}"),

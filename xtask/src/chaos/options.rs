@@ -20,7 +20,7 @@ pub(super) struct Options {
     pub(super) has_disk_faults: bool,
     /// Clients and nodes connect with SASL_SSL.
     pub(super) is_secure: bool,
-    /// Runs the balancer in the mode `continuous`, with short waiting times.
+    /// Runs the balancer in the mode `continuous`, with short waiting times and a fourth broker.
     pub(super) has_balancer: bool,
     /// Adds a share group.
     pub(super) has_queue: bool,

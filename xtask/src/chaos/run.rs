@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::Result;
 
+use super::balancer;
 use super::checker::{self, History, Violation, Work};
 use super::clients::{Client, ClientListener, Target};
 use super::directories::{DIRECTORIES, FIRST_DIRECTORY};
@@ -40,6 +41,7 @@ pub(super) struct Run<N> {
     idle_topic: Option<IdleTopic>,
     queue: Option<Queue>,
     tier: Option<Tier>,
+    has_balancer: bool,
 }
 
 impl<N: Nodes> Run<N> {
@@ -88,6 +90,7 @@ impl<N: Nodes> Run<N> {
             idle_topic,
             queue,
             tier: options.has_tier.then(|| Tier::new(folder)),
+            has_balancer: options.has_balancer,
         })
     }
 
@@ -115,11 +118,17 @@ impl<N: Nodes> Run<N> {
         if let Some(queue) = self.queue.take() {
             expect("a share group finishes every job once", queue.finish(within));
         }
+        if self.has_balancer {
+            expect("no move and no throttle is left", balancer::stop(&self.cluster, 2 * WITHIN));
+        }
         expect("replicas get every record", self.watch.wait_for_same_ends(WITHIN));
         if let Some(idle_topic) = &self.idle_topic {
             expect("idle partitions keep their records", idle_topic.check(&self.cluster));
         }
         expect("the cluster stops cleanly", self.cluster.stop());
+        if self.has_balancer {
+            found.extend(balancer::check(&self.cluster)?);
+        }
         let topics = [TOPIC, COPIES, IDLE_TOPIC, OFFSETS_TOPIC, TRANSACTIONS];
         let logs = Logs::find(&self.cluster, &topics)?;
         let tiered_topics: &[&str] = if self.tier.is_some() { &TIERED_TOPICS } else { &[] };

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, ensure};
 
+use super::balancer;
 use super::checker::Violation;
 use super::clients::ClientListener;
 use super::cluster::Cluster;
@@ -22,7 +23,6 @@ use super::tier::Tier;
 
 pub(super) const BROKERS: u16 = 3;
 pub(super) const PARTITIONS: u32 = 6;
-const BALANCER: &str = "klamm.balancer.mode=continuous\nklamm.balancer.failure.threshold.ms=3000\n";
 /// Time between two faults, in which everything works.
 const QUIET: Duration = Duration::from_millis(500);
 
@@ -38,16 +38,21 @@ pub(super) fn run(
     seed: u64,
 ) -> Result<Vec<Violation>> {
     let has_replicas = options.replicas > 1;
-    let faults = wanted(options, |is_wanted| {
+    let mut faults = wanted(options, |is_wanted| {
         if options.has_tier {
             faults::plan_for_tier(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
         } else {
             faults::plan(seed, options.faults, PARTITIONS, has_replicas, is_wanted)
         }
     })?;
-    let cluster = Cluster::new(program, folder, BROKERS)?;
+    let (broker_count, of_balancer) = if options.has_balancer {
+        balancer::prolong(&mut faults);
+        (balancer::BROKERS, balancer::PROPERTIES)
+    } else {
+        (BROKERS, "")
+    };
+    let cluster = Cluster::new(program, folder, broker_count)?;
     let of_tier = if options.has_tier { Tier::new(folder).create()? } else { String::new() };
-    let of_balancer = if options.has_balancer { BALANCER } else { "" };
     let further = |node| properties(node, options.replicas) + &of_tier + of_balancer;
     let listener = if options.is_secure {
         secure::start(root, &cluster, further)?
@@ -121,7 +126,7 @@ fn suffer(run: &Run<impl Nodes>, fault: &Fault) -> Result<()> {
     let broker = match fault.kind {
         Kind::KillActive => run.cluster.active_controller()?,
         Kind::Disk(DiskFault::SaturateLink) => next(run.watch.leader(LOAD_TOPIC, 0).unwrap_or(1)),
-        _ if fault.is_beside => next(leader),
+        _ if fault.is_beside => leader % run.cluster.brokers().end() + 1,
         _ => leader,
     };
     let mut what = description(fault.kind, &format!("broker {broker}"));
