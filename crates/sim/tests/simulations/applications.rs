@@ -77,7 +77,7 @@ fn tiered_records_stay_readable_and_no_object_leaks() {
 
 #[test]
 fn balancers_heal_and_refill_a_broker_without_a_loss_or_a_leftover_throttle() {
-    let outcome = sim::run_balancer(1, 2);
+    let outcome = sim::run_balancer(1, 1);
     expect_none(1, outcome.violation);
     let total = outcome.counters;
     assert!(total.healed == 1 && total.copies > 5 && total.throttles > 0, "{total}");

@@ -26,7 +26,7 @@ use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep};
 
 /// Most pauses outlast the executor's session of 6 s, so that a second executor takes over.
-pub(super) const PAUSE_MS_MAX: u64 = 20_000;
+const PAUSE_MS_MAX: u64 = 20_000;
 /// A pause begins within this time after the end of a step, and thus at any point of a round.
 const DELAY_MS_MAX: u64 = 300;
 
@@ -119,7 +119,7 @@ impl Broker {
         counters.borrow_mut().failovers += u64::from(is_successor);
         if may_pause.get() && self.pause.get().is_none() && happens(random, 10) {
             let draw = |longest_ms| Duration::from_millis(between(random, 0, longest_ms));
-            let (delay, length) = (draw(DELAY_MS_MAX), draw(PAUSE_MS_MAX - DELAY_MS_MAX));
+            let (delay, length) = (draw(DELAY_MS_MAX), draw(PAUSE_MS_MAX));
             self.pause.set(Some((Instant::now() + delay, Instant::now() + delay + length)));
             counters.borrow_mut().pauses += 1;
             tracing::info!("balancer {} pauses after {delay:?} for {length:?}", self.id());

@@ -1,5 +1,6 @@
 //! Five brokers whose balancers run in the mode `continuous`, with the clients and the faults of
-//! the cluster simulation. In every second phase, one broker also stays down until it is replaced.
+//! the cluster simulation. In each phase, one broker also stays down until its replicas have been
+//! rebuilt elsewhere. That broker then returns, and is filled again during further faults.
 //!
 //! The invariants of `checker` apply, including those of `checker::moves`. In addition:
 //! - `healed`: the balancer rebuilds all replicas of a broker that stays down.
@@ -33,8 +34,15 @@ use tokio::time::{Instant, sleep};
 
 /// Many of the ordinary faults outlast this threshold, so that brokers return during their healing.
 const FAILURE_THRESHOLD: Duration = Duration::from_secs(3);
+/// Small fetches and a short quota window let a throttle slow down the copy of a small partition.
+/// After a power outage, a partition waits only briefly for the replica of the absent broker.
+const PROPERTIES: &str = "\
+replica.fetch.max.bytes=4000
+replication.quota.window.num=2
+klamm.unclean.recovery.timeout.ms=10000
+";
 /// The seed selects a throttle. Under the low throttle, copies last long enough to meet faults.
-const BYTES_PER_SECOND: [u64; 2] = [30_000, 10 << 20];
+const BYTES_PER_SECOND: [u64; 2] = [15_000, 10 << 20];
 /// The longest time without faults until the balancer has finished.
 const SETTLED_WITHIN: Duration = Duration::from_secs(180);
 const CHECK_INTERVAL: Duration = Duration::from_secs(2);
@@ -91,26 +99,30 @@ impl Cluster {
     ) -> Result<(), String> {
         let (sender, processes) = mpsc::unbounded_channel();
         self.machines.processes = Some(sender);
+        self.machines.configure(PROPERTIES);
         spawn_local(Rc::clone(balancers).run(processes));
         self.start().await?;
         let (random, mut left) = (random::stream(self.parts.seed, "faults"), steps);
         while left > 0 && !self.is_broken() {
-            let fault_count = left.min(between(&random, 1, FAULTS_MAX) as u32);
-            left -= fault_count;
+            let [while_absent, while_refilled] = [(); 2].map(|()| {
+                let fault_count = left.min(between(&random, 1, FAULTS_MAX) as u32);
+                left -= fault_count;
+                fault_count
+            });
             let clients = self.workload.spawn(&self.parts);
             balancers.may_pause.set(true);
-            if self.parts.life.is_multiple_of(2) {
-                self.suffer_outage(&random, fault_count).await?;
-                balancers.counters.borrow_mut().healed += 1;
-            } else {
+            self.suffer_outage(&random, while_absent).await?;
+            balancers.counters.borrow_mut().healed += 1;
+            if while_refilled > 0 {
                 let faults = Faults::new(self.layout, &random, &self.parts);
-                faults.run(&mut self.machines, fault_count).await;
+                faults.run(&mut self.machines, while_refilled).await;
+                recovery::wait(&self.parts, &mut self.machines).await?;
             }
-            recovery::wait(&self.parts, &mut self.machines).await?;
-            self.watch_progress().await;
+            // The last pause ends while the progress of the clients is watched.
             balancers.may_pause.set(false);
+            self.watch_progress().await;
             drop(clients);
-            sleep(QUIET.max(Duration::from_millis(host::PAUSE_MS_MAX))).await;
+            sleep(QUIET).await;
             let moves = self.audit_moves().await?;
             let counters = &mut *balancers.counters.borrow_mut();
             (counters.copies, counters.cancellations, counters.throttles) =
@@ -141,7 +153,7 @@ impl Cluster {
         .await?;
         self.machines.absent = None;
         self.machines.start(id);
-        Ok(())
+        recovery::wait(&self.parts, &mut self.machines).await
     }
 
     /// Waits until the balancer has finished, compares the disks, and reads everything.
