@@ -1,12 +1,14 @@
 //! Runs the production balancer in the process of each broker, and sometimes pauses an executor.
 //!
-//! Invariant: a balancer uses its broker's address and ends with its broker, so every fault of the
-//! broker's machine also affects the balancer.
+//! A balancer has an address of its own, so that a pause can also hold its heartbeats. If only its
+//! broker is cut off, a balancer keeps working with that broker's stale metadata.
+//!
+//! Invariant: once its broker has ended, nothing of a balancer reaches the network.
 
 use super::Counters;
 use crate::clients::{ClientParts, PORT};
 use crate::cluster::layout::address;
-use crate::cluster::machines::Process;
+use crate::cluster::machines::{LiveTransport, Process};
 use crate::random::{between, happens};
 use broker::node_context::NodeContext;
 use client::Admin;
@@ -16,9 +18,11 @@ use inspection::balancer::automatic::{self, Host, Settings, Status, TICK, View};
 use inspection::balancer::{Event, Step, TOPIC};
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
+use std::net::{IpAddr, Ipv4Addr};
 use std::pin::pin;
 use std::rc::Rc;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::ready;
 use std::time::Duration;
 use tokio::sync::mpsc;
@@ -44,6 +48,7 @@ pub(super) struct Balancers {
 struct Broker {
     node: Arc<NodeContext>,
     balancers: Rc<Balancers>,
+    is_dead: Arc<AtomicBool>,
     /// The steps in progress, as this broker has last read them.
     steps: RefCell<Vec<Step>>,
     /// The beginning and the end of the next pause.
@@ -54,27 +59,33 @@ impl Balancers {
     /// Starts a balancer in each process.
     pub(super) async fn run(self: Rc<Self>, mut processes: mpsc::UnboundedReceiver<Process>) {
         while let Some(Process { node, end }) = processes.recv().await {
-            let (steps, pause) = Default::default();
-            let broker = Broker { node, balancers: Rc::clone(&self), steps, pause };
+            let (is_dead, steps, pause) = Default::default();
+            let broker = Broker { node, balancers: Rc::clone(&self), is_dead, steps, pause };
             spawn_local(async move {
                 tokio::select! {
                     biased;
                     _ = end => {}
                     () = broker.run_with_pauses() => {}
                 }
+                broker.is_dead.store(true, Ordering::Relaxed);
+                broker.balancers.parts.network.crash(broker.address());
+                broker.set_held(false);
             });
         }
     }
 }
 
 impl Broker {
-    /// Does not poll the balancer during a pause. The balancer then continues where it was.
+    /// During a pause, the balancer is not polled and its traffic is held. It then continues where
+    /// it was, and its held requests arrive late.
     async fn run_with_pauses(&self) {
         let (mut work, mut pause) = (pin!(self.run()), pin!(sleep(Duration::ZERO)));
         poll_fn(|context| {
             if let Some((_, end)) = self.pause.get().filter(|(begin, _)| *begin <= Instant::now()) {
+                self.set_held(true);
                 pause.as_mut().reset(end);
                 ready!(pause.as_mut().poll(context));
+                self.set_held(false);
                 self.pause.set(None);
             }
             work.as_mut().poll(context)
@@ -97,14 +108,24 @@ impl Broker {
 
     async fn work(&self) -> Result<(), inspection::Error> {
         let (clock, seed) = (self.balancers.parts.clone(), self.balancers.random.number());
+        let transport = clock.network.node(&format!("balancer-{}", self.id()), self.address());
+        let transport = Arc::new(LiveTransport { transport, is_dead: Arc::clone(&self.is_dead) });
         let cluster = client::Cluster::builder(&format!("{}:{PORT}", address(self.id())))
-            .environment(
-                Arc::clone(&self.node.environment.transport),
-                move || clock.wall_ms(),
-                seed,
-            )
+            .environment(transport, move || clock.wall_ms(), seed)
             .build()?;
         automatic::run(&Administration::new(Admin::new(&cluster)?, |_| {}), self).await
+    }
+
+    fn set_held(&self, is_held: bool) {
+        let ClientParts { network, brokers, .. } = &self.balancers.parts;
+        let own = self.address();
+        for (from, to) in brokers.values().flat_map(|other| [(own, *other), (*other, own)]) {
+            if is_held { network.hold(from, to) } else { network.release(from, to) }
+        }
+    }
+
+    fn address(&self) -> IpAddr {
+        Ipv4Addr::new(10, 0, 2, self.id() as u8).into()
     }
 
     fn id(&self) -> i32 {
