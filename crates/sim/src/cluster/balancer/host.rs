@@ -166,6 +166,9 @@ impl Host for Broker {
         match event {
             Event::State(state) => self.steps.borrow_mut().clone_from(&state.progress.steps),
             Event::Warning(warning) => tracing::info!("balancer {}: {warning}", self.id()),
+            Event::Started(step) => {
+                tracing::info!("balancer {} is moving {}", self.id(), step.describe());
+            }
             Event::Ended(past) => {
                 tracing::info!("balancer {} {past}", self.id());
                 let steps = self.steps.borrow();

@@ -8,7 +8,7 @@
 //! - Only healing may move a partition that an operator has moved in the last day.
 //! - No goal moves a partition twice in a day, except to fill a new broker.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use balance::{BrokerState, Move, Plan, Reason, Scope};
@@ -160,6 +160,11 @@ impl Policy {
         let Situation { survey, state, .. } = situation;
         let own = situation.own_steps().iter().map(|step| ((&*step.topic, step.partition), step));
         let (own, mut replicas, mut moved) = (own.collect_map(), BTreeMap::new(), Vec::new());
+        // The balancer chooses the targets of a decommission, so a later broker may take them over.
+        let is_leaving = |id| {
+            let broker = survey.cluster.broker(id);
+            broker.is_none_or(|it| matches!(it.state, BrokerState::Draining | BrokerState::Lost))
+        };
         for topic in &survey.cluster.topics {
             for partition in &topic.partitions {
                 let (key, now) =
@@ -168,8 +173,9 @@ impl Policy {
                     let step = own.get(&(&*topic.name, partition.index));
                     let is_own = step.is_some_and(|step| step.to == now || step.from == now);
                     let is_reordered = before.iter().collect_set() == now.iter().collect_set();
-                    let mover =
-                        if is_own || is_reordered { Mover::Balancer } else { Mover::Operator };
+                    let is_drained = before.iter().any(|id| !now.contains(id) && is_leaving(*id));
+                    let is_chosen = !(is_own || is_reordered || is_drained);
+                    let mover = if is_chosen { Mover::Operator } else { Mover::Balancer };
                     moved.push((TopicPartition::new(&*topic.name, partition.index), mover));
                 }
                 replicas.insert(key, now);
@@ -251,11 +257,7 @@ impl Policy {
         if new.is_empty() {
             return Vec::new();
         }
-        let is_filling = |it: &Move| {
-            it.added().map(|it| it.broker).chain(it.new_leader).any(|id| new.contains(&id))
-        };
-        let moves =
-            self.permitted(situation.plan_filling(&new), |it| is_goal(it) && is_filling(it));
+        let moves = self.permitted(situation.plan_filling(), |it| is_goal(it) && fills(it, &new));
         // A broker stays new while it is empty, because the partitions may be held or not exist
         // yet.
         let is_used =
@@ -304,6 +306,16 @@ impl Policy {
     fn has_lasted(&self, since_ms: Option<u64>, time: Duration) -> bool {
         since_ms.is_some_and(|since_ms| self.ledger.now_ms - since_ms >= millis(time))
     }
+}
+
+/// Returns true if the new brokers gain a replica, or else a leader. They never lose a replica, so
+/// filling ends.
+fn fills(planned: &Move, new: &BTreeSet<i32>) -> bool {
+    let is_new = |id: Option<i32>| id.is_some_and(|id| new.contains(&id));
+    let to = planned.brokers();
+    planned.from.iter().all(|id| to.contains(id) || !new.contains(id))
+        && (planned.added().any(|it| new.contains(&it.broker))
+            || is_new(planned.new_leader) && !is_new(planned.leader))
 }
 
 const fn is_goal(planned: &Move) -> bool {

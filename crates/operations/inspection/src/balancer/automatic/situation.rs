@@ -75,17 +75,11 @@ impl Situation<'_> {
         balance::plan(self.survey.cluster.clone(), &settings)
     }
 
-    /// Plans for all goals, and also moves partitions that the balancer has moved recently. Filling
-    /// still ends, because a partition that has reached a new broker stays held.
-    pub(super) fn plan_filling(&self, new: &BTreeSet<i32>) -> Plan {
+    /// Plans for all goals, and also moves partitions that the balancer has moved recently.
+    pub(super) fn plan_filling(&self) -> Plan {
         let mut cluster = self.survey.cluster.clone();
-        for partition in cluster.topics.iter_mut().flat_map(|topic| &mut topic.partitions) {
-            if partition.hold == Hold::Goals
-                && partition.replicas.iter().all(|it| !new.contains(&it.broker))
-            {
-                partition.hold = Hold::None;
-            }
-        }
+        let partitions = cluster.topics.iter_mut().flat_map(|topic| &mut topic.partitions);
+        partitions.filter(|it| it.hold == Hold::Goals).for_each(|it| it.hold = Hold::None);
         balance::plan(cluster, &self.settings.limits.settings(Scope::All))
     }
 

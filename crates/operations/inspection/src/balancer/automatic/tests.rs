@@ -3,6 +3,7 @@
 use balance::{BrokerState, DirectoryState, Replica, ReplicaState};
 use client::admin::Reassignment;
 
+use super::ledger::Mover;
 use super::policy::Policy;
 use super::*;
 use crate::balancer::testing::{GIB, name, survey};
@@ -229,6 +230,33 @@ fn a_new_broker_is_filled_but_not_a_broker_that_an_operator_has_emptied() {
         model.place(step.partition, &step.from);
     }
     assert_eq!((model.run(2 * DAY), model.count_on(6)), (vec![], 0));
+}
+
+#[test]
+fn a_new_broker_gets_partitions_that_another_new_broker_has_too() {
+    let mut model = Model::of(Mode::Heal, survey(&[1, 2], &[&[1, 2][..]; 12]));
+    model.run(1);
+    (3..=6).for_each(|id| model.add_broker(id));
+    // The balancer has just given the first new broker a replica of each partition.
+    (0..12).for_each(|index| model.place(index, &[1, 3]));
+    model.policy = Policy::new(model.policy.ledger.clone());
+    model.policy.ledger.hold((0..12).map(|index| (name(index), Mover::Balancer)).collect());
+    model.run(HOUR);
+    assert!((4..=6).all(|id| model.count_on(id) >= 1), "{:?}", model.survey.cluster.usage());
+}
+
+#[test]
+fn a_broker_that_replaces_a_decommissioned_broker_is_filled() {
+    let mut model = Model::of(Mode::Heal, survey(&[1, 2], &[&[2][..]; 4]));
+    model.policy.ledger.filled.insert(1);
+    model.run(1);
+    (0..4).for_each(|index| model.place(index, &[1]));
+    model.survey.cluster.brokers.pop();
+    model.survey.running.remove(&2);
+    model.run(1);
+    model.add_broker(2);
+    model.run(HOUR);
+    assert_eq!(model.count_on(2), 2);
 }
 
 #[test]
