@@ -41,7 +41,8 @@ replica.fetch.max.bytes=4000
 replication.quota.window.num=2
 klamm.unclean.recovery.timeout.ms=10000
 ";
-/// The seed selects a throttle. Under the low throttle, copies last long enough to meet faults.
+/// The seed selects the first throttle. Under the low one, copies last long enough to meet faults.
+/// The throttle may rise fourfold, because the traffic of in-sync replicas can use all of it.
 const BYTES_PER_SECOND: [u64; 2] = [15_000, 10 << 20];
 /// The longest time without faults until the balancer has finished.
 const SETTLED_WITHIN: Duration = Duration::from_secs(180);
@@ -77,7 +78,7 @@ pub fn run_balancer(seed: u64, steps: u32) -> Outcome<Counters> {
             mode: Mode::Continuous,
             needs_all_brokers: false,
             failure_threshold: Some(FAILURE_THRESHOLD),
-            limits: Limits { rate_min: rate, rate_max: rate, ..Limits::default() },
+            limits: Limits { rate_min: rate, rate_max: 4 * rate, ..Limits::default() },
             excluded_topics: Vec::new(),
         };
         let (parts, (own, may_pause, last_step)) = (cluster.parts.clone(), Default::default());
