@@ -38,6 +38,8 @@ pub(super) use schemas::{SCHEMA_REGISTRY_KEYS, SUBJECT_STRATEGIES};
 pub(super) use synonyms::same_meaning;
 pub(super) use tier_plugins::{METADATA_KEYS, metadata_prefix, plugin_prefix, plugin_support};
 
+use std::sync::LazyLock;
+
 use super::key::DefaultValue::{Is, Null, Required};
 use super::key::Reason::{Internals, Java, Removed, ZooKeeper};
 use super::key::Support::{NotYet, Refused, Used, WithoutMeaning};
@@ -98,7 +100,14 @@ pub(crate) fn broker_quota_keys() -> &'static [ConfigKey] {
 
 /// The key of a node's file with this name.
 pub(crate) fn broker_key(name: &str) -> Option<&'static ConfigKey> {
-    broker_keys().find(|key| key.name == name)
+    // DescribeConfigs looks up every key several times, so a linear search would dominate its cost.
+    static SORTED: LazyLock<Vec<&ConfigKey>> = LazyLock::new(|| {
+        let mut keys = Vec::from_iter(broker_keys());
+        keys.sort_by_key(|key| key.name);
+        keys
+    });
+    let index = SORTED.binary_search_by_key(&name, |key| key.name).ok()?;
+    Some(SORTED[index])
 }
 
 /// The key of topics with this name.
