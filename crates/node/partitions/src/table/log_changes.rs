@@ -267,7 +267,9 @@ impl Queue {
                 let queued_at = Instant::now();
                 turns.begin(async move {
                     let started_at = Instant::now();
-                    queue.take_turn(name, turn, &partitions).await;
+                    // This future is large. Unless it is boxed, starting the task copies it several
+                    // times, and every thread that has done so keeps 70 KB of stack.
+                    Box::pin(queue.take_turn(name, turn, &partitions)).await;
                     Timing { start_delay: started_at - queued_at, duration: started_at.elapsed() }
                 });
             }
