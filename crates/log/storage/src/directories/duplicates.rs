@@ -1,9 +1,12 @@
 //! Resolves partitions that exist in more than one log directory at startup.
 //!
 //! While a log directory is missing from the configuration, its partitions are recreated empty in
-//! another directory. When the directory returns, a copy that never had a record is deleted. If two
-//! copies have records, only the operator can choose between them, so the node changes nothing and
-//! refuses to start.
+//! another directory. When the directory returns, a copy that never had a record is deleted.
+//!
+//! While a directory has failed, a reassignment can also give the node one of that directory's
+//! partitions again. If the cluster metadata names the directory of the current replica, any other
+//! copy is renamed to a `-stray` name and kept. Otherwise only the operator can choose between two
+//! copies with records, so the node changes nothing and refuses to start.
 //!
 //! Partitions with the same name but different topic IDs are not duplicates. They occur if a topic
 //! was deleted and recreated while a directory was offline. The first metadata image determines
@@ -17,12 +20,16 @@ use std::sync::Arc;
 use protocol::Uuid;
 use protocol::ids::Offset;
 
+use super::load::ReplicatedLogs;
 use super::survey::Survey;
 use super::{LogDirectory, incomplete};
 use crate::checkpoint::{self, PartitionMetadata};
 use crate::disk::{Disk, DiskError};
 use crate::leader_epochs::LeaderEpochs;
-use crate::names::{LogFileKind, LogFileName, LogFileStage, TopicPartition};
+use crate::names::{
+    LogFileKind, LogFileName, LogFileStage, PartitionDirectoryName, PartitionDirectoryStage,
+    TopicPartition,
+};
 
 /// A partition that has, or had, records in two log directories.
 #[derive(Debug, Clone)]
@@ -49,14 +56,17 @@ struct Found {
     /// The topic ID from `partition.metadata`, or `None` if that file is missing or unreadable.
     topic_id: Option<Uuid>,
     is_unused: bool,
+    /// True if the cluster metadata assigns the replica to this copy's log directory.
+    is_assigned: bool,
 }
 
-/// Deletes each copy of a partition that never had a record, provided that another log directory
-/// keeps a copy of the same partition. If any partition has records in two directories, deletes
-/// nothing and returns all such partitions.
+/// Removes each copy of a partition that another copy supersedes. If any partition has two copies
+/// of which neither supersedes the other, changes nothing and returns all such partitions.
 pub(super) async fn settle(
     disk: &dyn Disk,
     surveys: &mut [(Arc<LogDirectory>, Survey)],
+    replicas: ReplicatedLogs<'_>,
+    now_ms: i64,
 ) -> Vec<Duplicate> {
     let mut places: BTreeMap<TopicPartition, Vec<usize>> = BTreeMap::new();
     for (index, (_, survey)) in surveys.iter().enumerate() {
@@ -66,20 +76,27 @@ pub(super) async fn settle(
     }
     places.retain(|_, directories| directories.len() > 1);
     let mut duplicates = Vec::new();
-    let mut unused = Vec::new();
+    let mut superseded = Vec::new();
     for (topic_partition, directories) in places {
         let mut found = Vec::new();
+        let assigned = replicas(&topic_partition).and_then(|replica| replica.directory);
         for index in directories {
             let path = surveys[index].0.path().join(topic_partition.to_string());
             let topic_id = topic_id_in(disk, &path).await;
-            found.push(Found { index, topic_id, is_unused: is_unused(disk, &path).await });
+            let (is_unused, is_assigned) = (
+                is_unused(disk, &path).await,
+                assigned.is_some() && assigned == surveys[index].0.id(),
+            );
+            found.push(Found { index, topic_id, is_unused, is_assigned });
         }
-        found.sort_by_key(|found| found.is_unused);
+        found.sort_by_key(|found| (found.is_unused, !found.is_assigned));
         let mut kept: Vec<Found> = Vec::new();
         for next in found {
             match kept.iter().find(|other| may_be_same(other.topic_id, next.topic_id)) {
                 None => kept.push(next),
-                Some(_) if next.is_unused => unused.push((next.index, topic_partition.clone())),
+                Some(other) if next.is_unused || other.is_assigned => {
+                    superseded.push((next, topic_partition.clone()));
+                }
                 Some(other) => duplicates.push(Duplicate {
                     topic_partition: topic_partition.clone(),
                     first: surveys[other.index].0.path().to_owned(),
@@ -89,16 +106,26 @@ pub(super) async fn settle(
         }
     }
     if duplicates.is_empty() {
-        for (index, topic_partition) in unused {
-            let (directory, survey) = &mut surveys[index];
+        for (found, topic_partition) in superseded {
+            let (directory, survey) = &mut surveys[found.index];
+            let stray_name = (!found.is_unused).then(|| stray_name(&topic_partition, now_ms));
             // Ignore a failed removal. It takes the log directory offline, so its partitions are
             // not loaded.
-            let _ = directory.note(remove(disk, directory.path(), &topic_partition).await);
+            let removed = remove(disk, directory.path(), &topic_partition, stray_name.as_deref());
+            let _ = directory.note(removed.await);
             survey.partitions.retain(|other| *other != topic_partition);
-            survey.superseded.push(topic_partition);
+            match stray_name {
+                Some(name) => survey.set_aside.push(name),
+                None => survey.superseded.push(topic_partition),
+            }
         }
     }
     duplicates
+}
+
+fn stray_name(topic_partition: &TopicPartition, now_ms: i64) -> String {
+    let stage = PartitionDirectoryStage::Stray(Uuid::from_u128(now_ms.unsigned_abs().into()));
+    PartitionDirectoryName { topic_partition: topic_partition.clone(), stage }.to_string()
 }
 
 fn may_be_same(one: Option<Uuid>, other: Option<Uuid>) -> bool {
@@ -135,11 +162,17 @@ async fn is_unused(disk: &dyn Disk, path: &Path) -> bool {
     })
 }
 
+/// Renames a partition's directory to `stray_name`, or deletes the directory if there is no name.
 async fn remove(
     disk: &dyn Disk,
     directory: &Path,
     topic_partition: &TopicPartition,
+    stray_name: Option<&str>,
 ) -> Result<(), DiskError> {
-    disk.remove_directory(&directory.join(topic_partition.to_string())).await?;
+    let path = directory.join(topic_partition.to_string());
+    match stray_name {
+        Some(name) => disk.rename(&path, &directory.join(name)).await?,
+        None => disk.remove_directory(&path).await?,
+    }
     disk.sync_directory(directory).await
 }

@@ -5,7 +5,7 @@
 //!
 //! As in Kafka, a disk error or a log that cannot be opened takes the directory offline, including
 //! its partitions that were already opened. If a partition has records in two directories, startup
-//! fails before any log is changed (see `super::duplicates`). One topic ID under two topic names
+//! may fail before any log is changed (see `super::duplicates`). One topic ID under two topic names
 //! does not fail the startup. It means that a directory was copied, and the first metadata image
 //! determines which one to set aside.
 
@@ -36,9 +36,17 @@ use crate::names::{PartitionDirectoryName, TopicName, TopicPartition};
 
 /// A callback that returns the log configuration of a topic.
 pub type LogConfigs<'a> = &'a (dyn Fn(&TopicName) -> LogConfig + Sync);
-/// A callback that returns a partition's leader epoch, or `None` if the partition is unknown or has
-/// only one replica.
-pub type ReplicatedEpochs<'a> = &'a (dyn Fn(&TopicPartition) -> Option<LeaderEpoch> + Sync);
+/// A callback that returns the cluster metadata of a log, or `None` if its partition is unknown or
+/// has only one replica.
+pub type ReplicatedLogs<'a> = &'a (dyn Fn(&TopicPartition) -> Option<ReplicatedLog> + Sync);
+
+/// The cluster metadata of a log whose partition has other replicas.
+#[derive(Debug, Clone, Copy)]
+pub struct ReplicatedLog {
+    pub leader_epoch: LeaderEpoch,
+    /// The id of the log directory to which this node's replica is assigned.
+    pub directory: Option<Uuid>,
+}
 
 /// The result of loading one log directory at startup.
 #[derive(Debug)]
@@ -113,7 +121,7 @@ impl ClaimedDirectories {
         self,
         settings: DirectorySettings,
         configs: LogConfigs<'_>,
-        epochs: ReplicatedEpochs<'_>,
+        replicas: ReplicatedLogs<'_>,
         now_ms: i64,
     ) -> Result<(LogDirectories, Vec<DirectoryReport>), LoadError> {
         let Self { disk, directories, .. } = self;
@@ -124,11 +132,11 @@ impl ClaimedDirectories {
                 surveys.push((directory.clone(), survey));
             }
         }
-        let duplicates = duplicates::settle(disk.as_ref(), &mut surveys).await;
+        let duplicates = duplicates::settle(disk.as_ref(), &mut surveys, replicas, now_ms).await;
         if !duplicates.is_empty() {
             return Err(LoadError::InTwoDirectories(duplicates));
         }
-        let loader = Loader { disk: &disk, settings: &settings, configs, epochs, now_ms };
+        let loader = Loader { disk: &disk, settings: &settings, configs, replicas, now_ms };
         let directory_count = NonZeroUsize::new(surveys.len()).unwrap_or(NonZeroUsize::MIN);
         let load = |loading| -> Work<'_, _> { Box::pin(loader.load(loading)) };
         let mut table = Table::default();
@@ -175,7 +183,7 @@ struct Loader<'a> {
     disk: &'a Arc<dyn Disk>,
     settings: &'a DirectorySettings,
     configs: LogConfigs<'a>,
-    epochs: ReplicatedEpochs<'a>,
+    replicas: ReplicatedLogs<'a>,
     now_ms: i64,
 }
 
@@ -244,7 +252,7 @@ impl Loader<'_> {
             disk: self.disk.clone(),
             directory: directory.clone(),
             config: (self.configs)(&topic_partition.topic),
-            replicated_epoch: (self.epochs)(&topic_partition),
+            replicated_epoch: (self.replicas)(&topic_partition).map(|it| it.leader_epoch),
             jitter_seed: jitter_seed(self.settings.jitter_seed, &topic_partition),
             now_ms: self.now_ms,
             topic_partition,

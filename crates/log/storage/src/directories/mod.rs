@@ -59,7 +59,7 @@ pub use directory::{DirectoryOffline, DirectoryState, ExpectedPartition, LogDire
 pub use duplicates::Duplicate;
 pub use format::{FormatError, NodeIdentity, create_directory, format, read_meta_properties};
 pub use inventory::Inventory;
-pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedEpochs};
+pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedLog, ReplicatedLogs};
 pub use moves::{MoveError, Orphan};
 pub use partition::{PartitionLog, PlacedLog};
 pub use protocol::topic::TopicIdPartition;

@@ -41,6 +41,8 @@ pub struct Survey {
     /// The `-stray` directories, which hold partitions that were set aside. They are not loaded or
     /// deleted.
     pub stray: Vec<String>,
+    /// The `-stray` directories that this startup has made of the outdated copies of partitions.
+    pub set_aside: Vec<String>,
     /// The unrecognized files and directories, which are left untouched.
     pub ignored: Vec<String>,
 }

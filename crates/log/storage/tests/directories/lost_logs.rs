@@ -15,6 +15,10 @@ use crate::node::{
     NOW_MS, Node, PATHS, append, claim, config, configured, settings, topic_partition, write,
 };
 use crate::run;
+use storage::directories::ReplicatedLog;
+
+const REPLICATED: ReplicatedLog =
+    ReplicatedLog { leader_epoch: protocol::ids::LeaderEpoch(0), directory: None };
 
 const ID: TopicIdPartition = TopicIdPartition { topic_id: Uuid::from_u128(500), partition: 0 };
 
@@ -32,11 +36,7 @@ async fn started() -> (Arc<SimulatedDisk>, Arc<dyn Disk>, Node) {
 async fn load(disk: &Arc<dyn Disk>, paths: &[&str]) -> LogDirectories {
     let configured: Vec<_> = paths.iter().map(|path| configured(Path::new(path))).collect();
     let claimed = claim(disk, &configured).await.unwrap();
-    claimed
-        .load(settings(), &|_| config(), &|_| Some(protocol::ids::LeaderEpoch(0)), NOW_MS)
-        .await
-        .unwrap()
-        .0
+    claimed.load(settings(), &|_| config(), &|_| Some(REPLICATED), NOW_MS).await.unwrap().0
 }
 
 async fn is_never_written(logs: &LogDirectories) -> bool {
@@ -97,10 +97,8 @@ fn the_high_watermark_proves_a_lost_tail_if_every_record_is_flushed() {
             simulated.crash();
             let claimed = claim(&disk, &PATHS.map(|path| configured(Path::new(path)))).await;
             let config = |_: &_| LogConfig { flush_messages, ..config() };
-            let loaded = claimed
-                .unwrap()
-                .load(settings(), &config, &|_| Some(protocol::ids::LeaderEpoch(0)), NOW_MS)
-                .await;
+            let loaded =
+                claimed.unwrap().load(settings(), &config, &|_| Some(REPLICATED), NOW_MS).await;
             assert_eq!(loaded.unwrap().0.partitions()[0].is_incomplete(), is_marked);
         });
     }

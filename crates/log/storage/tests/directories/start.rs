@@ -361,6 +361,29 @@ fn partitions_with_records_in_two_directories_stop_the_start_before_anything_is_
 }
 
 #[test]
+fn a_copy_outside_the_assigned_directory_of_a_replicated_partition_is_set_aside() {
+    for (assigned, other) in [(0, 1), (1, 0)] {
+        let (_, disk) = disk();
+        run(async {
+            for path in PATHS {
+                fill_alone(&disk, path, &[("t-0", &["a"])]).await;
+            }
+            let claimed = claim(&disk, &both()).await.unwrap();
+            let directory = claimed.directories()[assigned].id();
+            let replica = storage::directories::ReplicatedLog {
+                leader_epoch: protocol::ids::LeaderEpoch(0),
+                directory,
+            };
+            let loaded = claimed.load(settings(), &|_| config(), &|_| Some(replica), NOW_MS).await;
+            let (_, reports) = loaded.unwrap();
+            assert_eq!((reports[assigned].logs.len(), reports[other].logs.len()), (1, 0));
+            let kept = format!("{}/{}", PATHS[other], reports[other].survey.set_aside[0]);
+            assert!(list(disk.as_ref(), &kept).await.iter().any(|name| name.contains(".log")));
+        });
+    }
+}
+
+#[test]
 fn partitions_that_began_empty_elsewhere_give_way_when_their_directory_is_back() {
     for (full, empty) in [(0, 1), (1, 0)] {
         let (_, disk) = disk();

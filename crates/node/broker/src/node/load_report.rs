@@ -20,6 +20,14 @@ pub(super) fn log(reports: &[DirectoryReport]) {
             let names = names.collect::<Vec<_>>().join(", ");
             info!("removed empty partitions that also exist in another log directory: {names}");
         }
+        for name in &report.survey.set_aside {
+            warn!(
+                "renamed an outdated copy of a partition to {}, because the partition's current \
+                 replica is in another log directory; delete the copy once the partition is \
+                 healthy",
+                report.directory.path().join(name).display()
+            );
+        }
         for malformed in &report.malformed_checkpoints {
             warn!("load log directory: {malformed}");
         }

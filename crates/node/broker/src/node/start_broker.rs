@@ -55,7 +55,7 @@ use std::future::pending;
 use std::iter::successors;
 use std::sync::Arc;
 use std::time::Duration;
-use storage::directories::{ClaimedDirectories, LogDirectories};
+use storage::directories::{ClaimedDirectories, LogDirectories, ReplicatedLog};
 use tokio::sync::Semaphore;
 use tokio::sync::{OnceCell, watch};
 use tokio::task::JoinSet;
@@ -224,13 +224,16 @@ impl Starting {
         let jitter_seed = self.environment.random.number();
         let settings = settings::directories(&self.config, jitter_seed);
         let config_of = |topic: &_| self.effective.of_topic(topic, image).log;
-        let replicated_epoch = |name: &TopicPartition| {
+        let replicated = |name: &TopicPartition| {
             let topic = image.topics().by_name(name.topic.as_str());
             let partition = topic.and_then(|topic| topic.partitions.get(&name.partition));
-            partition.filter(|it| it.replicas.len() > 1).map(|it| LeaderEpoch(it.leader_epoch))
+            partition.filter(|it| it.replicas.len() > 1).map(|it| ReplicatedLog {
+                leader_epoch: LeaderEpoch(it.leader_epoch),
+                directory: it.directory(self.config.node.id.0),
+            })
         };
         let now_ms = self.environment.clock.now().wall_ms;
-        let (logs, reports) = claimed.load(settings, &config_of, &replicated_epoch, now_ms).await?;
+        let (logs, reports) = claimed.load(settings, &config_of, &replicated, now_ms).await?;
         load_report::log(&reports);
         Ok(Arc::new(logs))
     }
