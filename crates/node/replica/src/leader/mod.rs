@@ -109,7 +109,7 @@ impl Leader {
             start: self.epoch_start,
         });
         self.assign_replicas(state.local, &assignment.replicas);
-        self.handover.on_assignment(assignment, context.now.monotonic_ms);
+        self.handover.on_assignment(context, assignment);
         self.isr = IsrState::committed(assignment.isr.clone());
         for (broker, follower) in &mut self.followers {
             let is_in_sync = assignment.isr.contains(broker);
@@ -131,7 +131,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         self.assign_replicas(state.local, &assignment.replicas);
-        self.handover.on_assignment(assignment, context.now.monotonic_ms);
+        self.handover.on_assignment(context, assignment);
         self.commit_isr(context, assignment.isr.clone());
         self.settle(context, state, effects);
     }
@@ -148,7 +148,7 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         self.assign_replicas(state.local, &assignment.replicas);
-        self.handover.on_assignment(assignment, context.now.monotonic_ms);
+        self.handover.on_assignment(context, assignment);
         self.isr.committed.clone_from(&assignment.isr);
         self.settle(context, state, effects);
     }

@@ -115,7 +115,11 @@ impl Leader {
         // if it became the leader. The next fetch response makes the follower delete them.
         let has_deleted = follower.log_start_offset >= Some(context.log.log_start_offset());
         let has_ours = has_enough && has_deleted;
-        if may_propose && is_new && has_ours && is_eligible(context, broker, follower) {
+        // Below the minimum ISR, nothing is committed until a follower joins.
+        let must_wait = self.handover.delays_reassignment(state.high_watermark)
+            && self.isr.committed.len() >= self.min_insync_replicas(context);
+        if may_propose && is_new && has_ours && !must_wait && is_eligible(context, broker, follower)
+        {
             let mut isr = self.isr.committed.clone();
             isr.insert(broker);
             self.propose(context, state, &isr, effects);

@@ -21,6 +21,7 @@ transcripts! {
     "testscripts/", scene();
     a_leader_that_hands_over_acknowledges_only_committed_records
     a_leader_says_whether_anybody_fetches
+    a_reassignment_waits_for_the_records_that_were_acknowledged_before_it
     a_replaced_leader_learns_which_appends_are_committed
     a_replica_joins_when_it_has_deleted_what_its_leader_has
     a_replica_that_shuts_down_holds_nothing_back
