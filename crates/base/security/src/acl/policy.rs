@@ -29,7 +29,7 @@ impl Action<'_> {
     /// Returns the action whose ACLs decide on this action.
     ///
     /// The brokers execute the records of the balancer's topic with their own rights. A writer
-    /// therefore needs the permission to reassign partitions, and a wildcard for topics must not do.
+    /// therefore needs the permission to reassign partitions, not just a wildcard for topics.
     #[must_use]
     pub fn effective(self) -> Self {
         match (self.operation, self.resource) {

@@ -21,7 +21,7 @@ use super::handover::{CATCH_UP_TIME_MAX, NOTICE_TIME};
 use super::memory::Memory;
 use super::steps::{Need, admit};
 use super::throttle::Wanted;
-use super::{GROUP, Limits, Order, OrderKey, PastStep, Progress, State, Step, Store, Survey, Task};
+use super::{GROUP, Order, OrderKey, PastStep, Progress, State, Step, Store, Survey, Task};
 use crate::TOOL_TIMEOUT;
 use crate::administration::Administration;
 use crate::failure::without_classes;
@@ -34,6 +34,9 @@ const ROUND_TIME_MAX: Duration = Duration::from_secs(1);
 const SAVE_INTERVAL_MS: u64 = 2000;
 /// The time for which a broker's metadata may lag behind the controller.
 const DOUBT_TIME: Duration = Duration::from_secs(10);
+/// A request can fail although the controller has accepted it, for example if the connection
+/// closes. Its step is therefore given up only if no reassignment appears within this time.
+const REFUSAL_TIME: Duration = Duration::from_secs(2);
 /// The time without a copied byte after which a step gets another target.
 const STALL_TIME: Duration = Duration::from_secs(120);
 /// The time for which rounds may fail before the executor gives up.
@@ -272,8 +275,15 @@ impl<'a> Executor<'a> {
             let step = self.progress.steps[index].clone();
             let need = step.need(survey);
             let unchanged_for = self.memory.watch(&step, &need);
+            let refusal = self.memory.refusals.get(&step.name()).cloned();
             let failure = match &need {
                 Need::Nothing => None,
+                Need::Detour(_) | Need::Reassignment if refusal.is_some() => {
+                    if unchanged_for < REFUSAL_TIME {
+                        continue;
+                    }
+                    refusal.as_deref()
+                }
                 Need::Detour(_) | Need::Reassignment | Need::Election if !is_open(&step.order) => {
                     Some("its order was canceled")
                 }
@@ -313,6 +323,7 @@ impl<'a> Executor<'a> {
     fn end_step(&mut self, index: usize, failure: Option<&str>) {
         let step = self.progress.steps.remove(index);
         self.memory.watches.remove(&step.name());
+        self.memory.refusals.remove(&step.name());
         if let Some(reason) = failure {
             let (count, last) = self.memory.failures.entry(step.name()).or_default();
             (*count, *last) = (*count + 1, reason.to_owned());
@@ -343,25 +354,32 @@ impl<'a> Executor<'a> {
             let _ = self.cluster.admin.alter_replica_log_dirs(&paths).await;
             return Ok(true);
         }
-        if step.added().any(|id| partition.is_in_sync(id)) {
+        let fallback = step.fallback(survey);
+        if step.added().all(|id| fallback.contains(&id)) {
             return Ok(false);
         }
-        Ok(self.cluster.reassign([(&step.name(), None)], true).await.is_empty())
+        let target = (fallback != step.from).then_some(fallback);
+        Ok(self.cluster.reassign([(&step.name(), target)], true).await.is_empty())
     }
 
     /// Stores the steps and the throttles that they need, and then sets those throttles.
     async fn throttle(&mut self, survey: &Survey, state: &State) -> Result<()> {
         let steps = &self.progress.steps;
-        let order =
-            state.orders.values().find(|order| steps.iter().any(|step| step.order == order.id));
+        // All copies share the rates of the brokers, so the lowest limit applies.
+        let limits = |step: &Step| {
+            let order = state.orders.values().find(|order| order.id == step.order)?;
+            (!step.directories.is_empty()).then_some(order.limits)
+        };
+        let next = steps.iter().chain(self.queue.iter().take(LOOKAHEAD));
+        let limits = next.filter_map(limits).min_by_key(|limits| limits.rate_max);
         self.memory.adapt(steps, survey);
-        let rate =
-            self.memory.rate.within(order.map_or_else(Limits::default, |order| order.limits));
+        let rate = self.memory.rate.within(limits.unwrap_or_default());
         let is_continuing = !self.queue.is_empty() && !state.is_paused;
-        self.progress.bytes_per_second = rate;
         self.progress.throttles.retain_registered(survey);
         let wanted =
             Wanted::of(steps, rate, survey, is_continuing.then_some(&self.progress.throttles));
+        let kept_rate = self.progress.throttles.kept_rate(&wanted);
+        self.progress.bytes_per_second = kept_rate.map_or(rate, |kept| kept.min(rate));
         if self.memory.throttled.take().is_some_and(|throttled| throttled == wanted) {
             self.save().await?;
         } else {
@@ -388,6 +406,11 @@ impl<'a> Executor<'a> {
             let has_choice =
                 |id: &i32| survey.cluster.broker(*id).is_some_and(|it| it.directories.len() > 1);
             let brokers = match need {
+                Need::Detour(_) | Need::Reassignment
+                    if self.memory.refusals.contains_key(&step.name()) =>
+                {
+                    continue;
+                }
                 // A broker remembers the directory for a replica that it does not have yet.
                 Need::Reassignment => {
                     targets[usize::from(step.to.len() != step.from.len())]
@@ -435,16 +458,13 @@ impl<'a> Executor<'a> {
             // Controllers before Kafka 4.1 cannot be told to keep the replication factor.
             failed = self.cluster.reassign(requested(), true).await;
         }
-        for index in (0..self.progress.steps.len()).rev() {
-            let name = self.progress.steps[index].name();
-            match failed.get(&name) {
-                // The controller may have accepted a request that has timed out.
+        for step in &mut self.progress.steps {
+            let name = step.name();
+            match failed.remove(&name) {
+                // The next round repeats the request, unless the controller has accepted it.
                 Some(exception) if exception.class == "TimeoutException" => {}
-                Some(exception) => self.end_step(index, Some(&exception.message)),
-                None => {
-                    let step = &mut self.progress.steps[index];
-                    step.is_accepted |= targets.get(&name) == Some(&step.to);
-                }
+                Some(exception) => _ = self.memory.refusals.insert(name, exception.message),
+                None => step.is_accepted |= targets.get(&name) == Some(&step.to),
             }
         }
         Ok(())

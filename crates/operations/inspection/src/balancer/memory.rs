@@ -29,6 +29,8 @@ pub(super) struct Memory {
     pub(super) moved: BTreeSet<TopicPartition>,
     /// The number of failed steps of each partition, and the reason for the last failure.
     pub(super) failures: BTreeMap<TopicPartition, (usize, String)>,
+    /// The error of each step whose request for a reassignment has failed.
+    pub(super) refusals: BTreeMap<TopicPartition, String>,
     /// The brokers to which a copy has stalled.
     pub(super) avoided: BTreeSet<i32>,
     /// The number of plans for each order, by the order's id.

@@ -5,7 +5,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
-use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Reason, Scope};
+use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Reason, Replica, Scope};
 use client::TopicPartition;
 use serde::{Deserialize, Serialize};
 
@@ -80,7 +80,7 @@ impl Step {
             new_leader: planned.new_leader,
             size_bytes: planned.size_bytes,
             reason: planned.reason.name().to_owned(),
-            purpose: planned.reason.to_string(),
+            purpose: Self::purpose_of(planned, survey),
             disk_share: match planned.reason {
                 Reason::MissingReplica => settings.healing_disk_limit,
                 _ => settings.disk_limit,
@@ -89,6 +89,23 @@ impl Step {
             is_accepted: false,
             copied_bytes: 0,
         }
+    }
+
+    /// Returns a move's reason in words. The lists of brokers do not show a move between the
+    /// directories of one broker, so the words also name the target of such a move.
+    pub fn purpose_of(planned: &Move, survey: &Survey) -> String {
+        let target = |placement: &balance::Placement| {
+            let broker = survey.cluster.broker(placement.broker)?;
+            let path = &broker.directories[placement.copied_to?].path;
+            planned
+                .from
+                .contains(&broker.id)
+                .then(|| format!(" (to {path} of broker {})", broker.id))
+        };
+        [planned.reason.to_string()]
+            .into_iter()
+            .chain(planned.to.iter().filter_map(target))
+            .collect()
     }
 
     pub fn name(&self) -> TopicPartition {
@@ -182,6 +199,15 @@ impl Step {
         }
     }
 
+    /// Returns the replicas with which a reassignment can end at once: the original replicas,
+    /// except that a finished copy replaces an original replica that is out of sync.
+    pub(super) fn fallback(&self, survey: &Survey) -> Vec<i32> {
+        let isr = survey.moving_isrs.get(&self.name()).map_or(&[][..], Vec::as_slice);
+        let mut finished = self.added().filter(|id| isr.contains(id));
+        let keep = |id: &i32| if isr.contains(id) { *id } else { finished.next().unwrap_or(*id) };
+        self.from.iter().map(keep).collect()
+    }
+
     /// Updates the step's size and progress.
     pub(super) fn measure(&mut self, survey: &Survey) {
         let Some(partition) = self.partition_in(survey) else { return };
@@ -192,6 +218,16 @@ impl Step {
             None => 0,
         };
         self.copied_bytes = self.directories.keys().map(copied).sum();
+    }
+
+    fn leaves_full_disk(&self, partition: &Partition, survey: &Survey) -> bool {
+        let space = |replica: &Replica| {
+            let broker = survey.cluster.broker(replica.broker)?;
+            broker.volumes[broker.directories.get(replica.directory?)?.volume]
+        };
+        let is_leaving = |id: i32| !self.to.contains(&id) || self.directories.contains_key(&id);
+        let leaving = partition.replicas.iter().filter(|it| is_leaving(it.broker));
+        leaving.filter_map(space).any(|space| space.share() > self.disk_share)
     }
 
     /// Returns true if the step is still what the planner would want, and fits beside `active`.
@@ -222,6 +258,7 @@ impl Step {
         let may_lead =
             |id| survey.cluster.broker(id).is_some_and(|it| it.state == BrokerState::Live);
         partition.brokers() == self.from
+            && (self.reason != Reason::FullDisk.name() || self.leaves_full_disk(partition, survey))
             && (self.new_leader.is_none_or(may_lead) || !self.is_optional)
             && partition.hold != Hold::All
             && partition.leader.is_some()
@@ -312,6 +349,37 @@ mod tests {
             after(|it| it.cluster.brokers[1].space_mut(Some(0)).unwrap().used_bytes = 79 * GIB),
             [1, 0]
         );
+    }
+
+    #[test]
+    fn the_purpose_of_a_move_within_a_broker_names_the_directory() {
+        let mut survey = survey(&[1], &[&[1]]);
+        survey.cluster.brokers[0].directories[0].state = DirectoryState::Draining;
+        survey.cluster.brokers[0].add_directory("/new", None, DirectoryState::Open);
+        let plan = balance::plan(survey.cluster.clone(), &Limits::default().settings(Scope::Rules));
+        assert!(Step::purpose_of(&plan.moves[0], &survey).ends_with(" (to /new of broker 1)"));
+    }
+
+    #[test]
+    fn a_disk_that_has_room_again_is_not_relieved() {
+        let (freed, limits) = (survey(&[1, 2], &[&[1]]), Limits::default());
+        let mut full = freed.clone();
+        full.cluster.brokers[0].space_mut(Some(0)).unwrap().used_bytes = 85 * GIB;
+        let plan = balance::plan(full.cluster.clone(), &limits.settings(Scope::Rules));
+        let queue = VecDeque::from([Step::of(&plan.moves[0], &full, "a", limits)]);
+        assert_eq!([admitted(queue.clone(), &full), admitted(queue, &freed)], [[1, 0], [0, 0]]);
+    }
+
+    #[test]
+    fn a_canceled_step_keeps_only_the_finished_copies_that_it_needs() {
+        let mut survey = survey(&[1, 2, 3, 4], &[&[1, 2, 3]]);
+        let step = Step { to: vec![5, 2, 4], ..steps(&survey).pop_front().unwrap() };
+        for (isr, expected) in
+            [(vec![1, 2, 3, 4], [1, 2, 3]), (vec![2, 3, 4], [4, 2, 3]), (vec![2], [1, 2, 3])]
+        {
+            survey.moving_isrs.insert(name(0), isr);
+            assert_eq!(step.fallback(&survey), expected);
+        }
     }
 
     #[test]

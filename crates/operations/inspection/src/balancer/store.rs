@@ -254,7 +254,8 @@ impl Store {
         if let Some(offset) = state.unreadable_at {
             bail!(
                 "the record at offset {offset} of {TOPIC} is malformed or from a newer release of \
-                 Klamm"
+                 Klamm. Use that release. If another program wrote the record, delete the topic, \
+                 which drops all orders, and then check the throttles with `klamm configs`"
             );
         }
         Ok(state)

@@ -42,6 +42,8 @@ pub struct Survey {
     pub cluster: Cluster,
     pub topic_ids: BTreeMap<Arc<str>, Uuid>,
     pub reassignments: BTreeMap<TopicPartition, Reassignment>,
+    /// The ISR of each partition in `reassignments`, including the replicas that are being removed.
+    pub moving_isrs: BTreeMap<TopicPartition, Vec<i32>>,
     /// The bytes that each incomplete copy has so far, by partition and broker. A copy is a replica
     /// that a reassignment adds, or the future replica in another directory.
     pub copies: BTreeMap<(TopicPartition, i32), u64>,
@@ -123,7 +125,9 @@ impl Survey {
             for listed in &topic.partitions {
                 key.partition = listed.partition_index;
                 offline.extend(listed.offline_replicas.iter().map(|id| (key.clone(), *id)));
-                partitions.push(partition(listed, self.reassignments.get(&key)));
+                let running = self.reassignments.get(&key);
+                self.moving_isrs.extend(running.map(|_| (key.clone(), listed.isr_nodes.clone())));
+                partitions.push(partition(listed, running));
             }
             partitions.sort_by_key(|partition| partition.index);
             self.topic_ids.insert(Arc::clone(&name), topic.topic_id);

@@ -114,6 +114,12 @@ impl Throttles {
         !self.added_replicas.is_empty()
     }
 
+    /// Returns the lowest rate of an operator that stays in force while the steps run.
+    pub(super) fn kept_rate(&self, wanted: &Wanted) -> Option<u64> {
+        let earlier = self.earlier_rates.values().filter(|_| wanted.is_shared);
+        earlier.flat_map(Values::values).filter_map(|rate| rate.parse().ok()).min()
+    }
+
     /// Forgets the brokers that are no longer registered.
     pub(super) fn retain_registered(&mut self, survey: &Survey) {
         self.earlier_rates.retain(|id, _| survey.cluster.broker(*id).is_some());

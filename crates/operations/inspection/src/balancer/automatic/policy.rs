@@ -11,14 +11,14 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use balance::{BrokerState, Move, Plan, Reason, Scope};
+use balance::{BrokerState, Cause, Move, Plan, Reason, Scope};
 use client::TopicPartition;
 use protocol::{Collect, Uuid, mutant};
 use terminal::measures::{bytes, count_of, id_list};
 
 use super::ledger::{DAY_MS, Ledger, Mover};
 use super::situation::Situation;
-use super::{Mode, Settings};
+use super::{BASE_TIME_MAX, Mode, Settings};
 use crate::balancer::{State, Step, Survey};
 
 /// The most steps of one order, so that the order fits in a record.
@@ -82,10 +82,12 @@ impl Policy {
         let may_act = self.ledger.advance(&survey, millis(elapsed));
         survey.apply_orders(&state.orders);
         let mut situation = Situation { survey, state, settings };
+        situation.recognize_own_moves();
         self.note_moves(&situation);
         let is_calm = situation.is_calm();
         mutant!(balancer_optimizes_while_replicas_lag: is_calm = true);
         self.calm_since_ms = self.since(self.calm_since_ms, is_calm);
+        situation.mark_unwritable_replicas();
         situation.mark_brokers(&self.ledger, &self.avoided.keys().copied().collect_set());
         situation.hold_partitions(&self.ledger);
         let (listed, acts) = (situation.open_steps(), settings.mode >= Mode::Heal);
@@ -129,6 +131,9 @@ impl Policy {
     ) -> Vec<Move> {
         let plan = situation.plan(Scope::Replacements, None);
         let missing = plan.shortfalls.iter().filter(|it| it.reason == Reason::MissingReplica);
+        // The partitions of the steps in progress are held, and may still show their lost replicas.
+        let is_moving = !situation.state.progress.steps.is_empty();
+        let missing = missing.filter(|it| it.cause != Cause::Held || !is_moving);
         verdict.problems.extend(missing.map(ToString::to_string));
         let mut blocked = plan
             .moves
@@ -221,8 +226,8 @@ impl Policy {
     /// Returns the moves for the other rules, or else for new brokers, or else for the goals.
     fn improve(&mut self, situation: &Situation<'_>) -> Vec<Move> {
         let Situation { survey, state, settings } = situation;
-        let down = situation.brokers(|state| state == BrokerState::Down);
-        let is_restarting = self.ledger.down_ms.keys().any(|id| down.contains(id));
+        let restart_ms_max = millis(settings.failure_threshold.unwrap_or(BASE_TIME_MAX));
+        let is_restarting = self.ledger.down_ms.values().any(|ms| *ms < restart_ms_max);
         if is_restarting || state.is_paused || survey.has_tier_outage() {
             (self.violated_since_ms, self.uneven_since_ms) = (None, None);
             return Vec::new();

@@ -260,6 +260,54 @@ fn a_broker_that_replaces_a_decommissioned_broker_is_filled() {
 }
 
 #[test]
+fn a_step_that_starts_during_a_survey_neither_cancels_its_order_nor_is_a_problem() {
+    let mut model = Model::new(Mode::Heal);
+    model.add_broker(6);
+    let steps = (0..HOUR).find_map(|_| model.decide()).unwrap();
+    let step = steps.iter().find(|step| step.added().eq([6])).unwrap();
+    let removed = step.from.iter().filter(|id| !step.to.contains(id));
+    model.place(step.partition, &Vec::from_iter(step.to.iter().chain(removed).copied()));
+    let replicas = &mut model.partitions()[step.partition as usize].replicas;
+    replicas.iter_mut().filter(|it| it.broker == 6).for_each(|it| it.state = ReplicaState::Lagging);
+    assert_eq!(model.decide(), None);
+
+    let mut model = Model::new(Mode::Heal);
+    model.set_running(5, false);
+    model.state.progress.steps = (0..16).find_map(|_| model.decide()).unwrap();
+    assert_eq!((model.decide(), model.problems), (None, vec![]));
+}
+
+#[test]
+fn a_full_disk_is_relieved_while_another_broker_stays_down_for_maintenance() {
+    let mut model = Model::of(Mode::Heal, survey(&[1, 2, 3], &[&[1], &[2, 3]]));
+    let task = Task::Maintain { led: [].into() };
+    let order = Order { id: "a".into(), task, limits: Limits::default() };
+    model.state.orders.insert(OrderKey::Broker(3), order);
+    model
+        .state
+        .progress
+        .outcomes
+        .insert("a".into(), Outcome { is_complete: true, ..Outcome::default() });
+    model.set_running(3, false);
+    model.survey.cluster.brokers[0].space_mut(Some(0)).unwrap().used_bytes = 85 * GIB;
+    assert_eq!(model.run(14), []);
+    assert_eq!((0..HOUR).find_map(|_| model.decide()).unwrap()[0].to, [2]);
+}
+
+#[test]
+fn the_balancers_own_partition_is_healed_if_most_of_its_disks_are_full() {
+    let mut survey = survey(&[1, 2, 3, 4, 5], &[&[1, 2, 3]]);
+    survey.cluster.topics[0].name = crate::balancer::TOPIC.into();
+    survey.topic_ids = [(crate::balancer::TOPIC.into(), Uuid::from_u128(7))].into();
+    let mut model = Model::of(Mode::Heal, survey);
+    model.survey.cluster.brokers[0].directories[0].state = DirectoryState::Closed;
+    assert_eq!(model.decide(), None);
+    model.survey.cluster.brokers[1].directories[0].state = DirectoryState::Closed;
+    let step = model.decide().unwrap().remove(0);
+    assert!(step.is_healing() && step.to.iter().all(|id| *id >= 3), "{step:?}");
+}
+
+#[test]
 fn an_operators_move_stays_for_a_day() {
     let mut model = Model::of(Mode::Continuous, survey(&[1, 2], &[&[2], &[2]]));
     model.policy.ledger.filled.insert(1);

@@ -7,17 +7,17 @@ use std::collections::VecDeque;
 use std::time::Duration;
 
 use anyhow::Result;
-use protocol::topic_names::CONSUMER_OFFSETS;
 use tokio::time::{Instant, sleep};
 
 use super::ledger::{DAY_MS, Ledger};
 use super::policy::{Policy, Verdict};
+use super::situation::own_partitions;
 use super::{Host, Mode, Settings, Status, TICK, View, opened};
 use crate::administration::Administration;
 use crate::balancer::executor::is_final;
 use crate::balancer::rates::Samples;
 use crate::balancer::{
-    Event, GROUP, Order, OrderKey, PastStep, SharedStore, State, Step, Store, Survey, TOPIC, Task,
+    Event, Order, OrderKey, PastStep, SharedStore, State, Step, Store, Survey, Task,
 };
 use crate::failure::without_classes;
 
@@ -218,11 +218,4 @@ impl<'a> Watcher<'a> {
         let store = self.store.created().await?;
         store.set_order(OrderKey::Automatic, Some(&order).filter(|_| !is_empty)).await
     }
-}
-
-/// Returns the partitions that an executor needs: the balancer's own, and the group's.
-fn own_partitions(survey: &Survey) -> [(&'static str, i32); 2] {
-    let offsets = survey.cluster.topics.iter().find(|topic| &*topic.name == CONSUMER_OFFSETS);
-    let count = offsets.map_or(1, |topic| topic.partitions.len() as i32);
-    [(TOPIC, 0), (CONSUMER_OFFSETS, java::hash::partition_for(GROUP, count))]
 }

@@ -434,8 +434,11 @@ impl Decommission<'_> {
                 "broker {id} is down; when it runs again, check its dynamic {CORDON}"
             ));
         } else if let Err(error) = self.lift_cordon(&order).await {
-            let error = without_classes(&error);
-            cluster::warn(format_args!("{error}; lift the cordon with `klamm configs`"));
+            let (error, connection) = (without_classes(&error), &self.session.connection);
+            cluster::warn(format_args!(
+                "{error}\nBroker {id} stays cordoned. To lift all its cordons, run: klamm configs \
+                 {connection} --alter --broker {id} --delete-config {CORDON}"
+            ));
         }
         self.session.withdraw(&*self.session.store.created().await?, (key, &order), out).await?;
         Ok(say("canceled", &format!("Canceled the order to {}.", order.describe(key)), out)?)

@@ -6,7 +6,7 @@ use std::io;
 use balance::{Move, Plan, Usage};
 use client::admin::ConfigResource;
 use inspection::administration::Administration;
-use inspection::balancer::{Limits, Survey};
+use inspection::balancer::{Limits, Step, Survey};
 use protocol::Collect;
 use protocol::topic_names::SHARE_GROUP_STATE;
 use serde_json::{Value, json};
@@ -117,7 +117,7 @@ fn brokers(plan: &Plan, survey: &Survey) -> Table {
 }
 
 fn move_row(planned: &Move, survey: &Survey) -> Vec<Cell> {
-    let (name, purpose) = ((&*planned.topic, planned.partition), planned.reason.to_string());
+    let (name, purpose) = ((&*planned.topic, planned.partition), Step::purpose_of(planned, survey));
     let mut cells = move_cells(
         "move",
         name,
