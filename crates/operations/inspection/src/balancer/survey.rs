@@ -29,7 +29,7 @@ use terminal::measures::id_list;
 use crate::TOOL_TIMEOUT;
 use crate::administration::Administration;
 use crate::broker_findings;
-use crate::findings::Finding;
+use crate::findings::{Finding, is_full};
 
 /// The checks with which a broker reports records that only this broker has.
 const SAVING_CHECKS: [&str; 2] = [health_checks::TRUNCATED_RECORDS, health_checks::SAVED_RECORDS];
@@ -307,15 +307,18 @@ fn partition(listed: &MetadataResponsePartition, running: Option<&Reassignment>)
 }
 
 fn directory_state(result: &DescribeLogDirsResult<'_>, findings: &[Finding]) -> DirectoryState {
-    let is_closing = |finding: &Finding| {
-        [health_checks::LOG_DIR_FULL, health_checks::LOG_DIR_STALLED].contains(&&*finding.check)
+    let is_stalled = |finding: &Finding| {
+        finding.check == health_checks::LOG_DIR_STALLED
             && finding.message.contains(&*result.log_dir)
     };
+    let space = result.usable_bytes.try_into().ok().zip(result.total_bytes.try_into().ok());
     if result.error_code != ErrorCode::NONE {
         DirectoryState::Failed
     } else if result.is_cordoned {
         DirectoryState::Cordoned
-    } else if findings.iter().any(is_closing) {
+    } else if space.is_some_and(|(usable, total)| is_full(usable, total))
+        || findings.iter().any(is_stalled)
+    {
         DirectoryState::Closed
     } else {
         DirectoryState::Open
@@ -340,6 +343,19 @@ mod tests {
         assert_eq!(
             (moving.brokers(), moving.in_sync_count(), moving.hold),
             (vec![3, 2], 1, Hold::All)
+        );
+    }
+
+    #[test]
+    fn a_directory_without_space_is_closed() {
+        let state = |usable_bytes| {
+            let result =
+                DescribeLogDirsResult { total_bytes: 1 << 30, usable_bytes, ..Default::default() };
+            directory_state(&result, &[])
+        };
+        assert_eq!(
+            [0, 1 << 29, -1].map(state),
+            [DirectoryState::Closed, DirectoryState::Open, DirectoryState::Open]
         );
     }
 

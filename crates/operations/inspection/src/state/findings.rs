@@ -5,6 +5,11 @@
 //! - A partition counts in only one of offline, under the minimum ISR and under-replicated.
 //! - A check that could not run is reported, never passed in silence.
 
+/// Returns true if a disk has too little space for a broker to write.
+pub(crate) fn is_full(usable_bytes: u64, total_bytes: u64) -> bool {
+    usable_bytes < FULL_BYTES.min(total_bytes / 100)
+}
+
 #[cfg(test)]
 mod tests;
 
@@ -322,7 +327,7 @@ impl Findings<'_> {
         let (Some(total), Some(usable)) = (directory.total_bytes, directory.usable_bytes) else {
             return;
         };
-        let (check, state) = if usable < FULL_BYTES.min(total / 100) {
+        let (check, state) = if is_full(usable, total) {
             (health_checks::LOG_DIR_FULL, "full")
         } else if usable < total / NEARLY_FULL_DIVISOR {
             (health_checks::LOG_DIR_NEARLY_FULL, "nearly full")

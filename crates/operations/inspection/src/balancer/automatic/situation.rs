@@ -84,7 +84,13 @@ impl Situation<'_> {
 
     /// Holds the partitions that are moving, have moved recently, or are excluded.
     pub(super) fn hold_partitions(&mut self, ledger: &Ledger) {
-        self.state.progress.steps.iter().for_each(|step| self.survey.hold(&step.name(), Hold::All));
+        // While a partition that an executor needs is unavailable, no executor can end a step. A
+        // stored step must therefore not keep such a partition from being healed.
+        let own = own_partitions(&self.survey);
+        let steps = self.state.progress.steps.iter();
+        for step in steps.filter(|step| !own.contains(&(&step.topic, step.partition))) {
+            self.survey.hold(&step.name(), Hold::All);
+        }
         let present = self.brokers(|state| state != BrokerState::Lost);
         for topic in &mut self.survey.cluster.topics {
             let by_setting = self.settings.is_excluded(&topic.name).then_some(Mover::Operator);

@@ -294,12 +294,27 @@ fn a_full_disk_is_relieved_while_another_broker_stays_down_for_maintenance() {
     assert_eq!((0..HOUR).find_map(|_| model.decide()).unwrap()[0].to, [2]);
 }
 
-#[test]
-fn the_balancers_own_partition_is_healed_if_most_of_its_disks_are_full() {
+/// Five brokers, of which the first three have the balancer's own topic.
+fn with_own_topic() -> Model {
     let mut survey = survey(&[1, 2, 3, 4, 5], &[&[1, 2, 3]]);
     survey.cluster.topics[0].name = crate::balancer::TOPIC.into();
     survey.topic_ids = [(crate::balancer::TOPIC.into(), Uuid::from_u128(7))].into();
-    let mut model = Model::of(Mode::Heal, survey);
+    Model::of(Mode::Heal, survey)
+}
+
+#[test]
+fn the_balancers_own_partition_is_healed_although_its_last_step_could_not_be_ended() {
+    let mut model = with_own_topic();
+    [1, 2].into_iter().for_each(|id| model.set_running(id, false));
+    let mut step = (0..16).find_map(|_| model.decide()).unwrap().remove(0);
+    (step.from, step.to) = (vec![4, 2, 3], vec![1, 2, 3]);
+    (model.state.orders, model.state.progress.steps) = ([].into(), vec![step]);
+    assert!(model.decide().unwrap()[0].is_healing());
+}
+
+#[test]
+fn the_balancers_own_partition_is_healed_if_most_of_its_disks_are_full() {
+    let mut model = with_own_topic();
     model.survey.cluster.brokers[0].directories[0].state = DirectoryState::Closed;
     assert_eq!(model.decide(), None);
     model.survey.cluster.brokers[1].directories[0].state = DirectoryState::Closed;
