@@ -234,6 +234,13 @@ impl Cluster {
         self.brokers.iter_mut().find(|broker| broker.id == id)
     }
 
+    /// Returns the log directory of a replica and the space of its volume, if the directory is known.
+    pub fn directory_of(&self, replica: &Replica) -> Option<(&Directory, Option<Space>)> {
+        let broker = self.broker(replica.broker)?;
+        let directory = broker.directories.get(replica.directory?)?;
+        Some((directory, broker.volumes[directory.volume]))
+    }
+
     pub fn partition(&self, topic: &str, index: i32) -> Option<&Partition> {
         let (topic, position) = self.locate(topic, index)?;
         Some(&self.topics[topic].partitions[position])

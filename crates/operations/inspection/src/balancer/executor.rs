@@ -17,9 +17,9 @@ use client::{ErrorKind, Properties, TopicPartition};
 use protocol::Collect;
 use tokio::time::{Instant, sleep, timeout};
 
-use super::handover::{CATCH_UP_TIME_MAX, NOTICE_TIME};
+use super::handover::NOTICE_TIME;
 use super::memory::Memory;
-use super::steps::{Need, admit};
+use super::steps::{CANCELED, Need, admit, lowest_limits};
 use super::throttle::Wanted;
 use super::{GROUP, Order, OrderKey, PastStep, Progress, State, Step, Store, Survey, Task};
 use crate::TOOL_TIMEOUT;
@@ -32,11 +32,6 @@ const ROUND_TIME_MIN: Duration = Duration::from_millis(25);
 const ROUND_TIME_MAX: Duration = Duration::from_secs(1);
 /// The time after which the progress is stored again, as a sign of life.
 const SAVE_INTERVAL_MS: u64 = 2000;
-/// The time for which a broker's metadata may lag behind the controller.
-const DOUBT_TIME: Duration = Duration::from_secs(10);
-/// A request can fail although the controller has accepted it, for example if the connection
-/// closes. Its step is therefore given up only if no reassignment appears within this time.
-const REFUSAL_TIME: Duration = Duration::from_secs(2);
 /// The time without a copied byte after which a step gets another target.
 const STALL_TIME: Duration = Duration::from_secs(120);
 /// The time for which rounds may fail before the executor gives up.
@@ -278,19 +273,10 @@ impl<'a> Executor<'a> {
             let refusal = self.memory.refusals.get(&step.name()).cloned();
             let failure = match &need {
                 Need::Nothing => None,
-                Need::Detour(_) | Need::Reassignment if refusal.is_some() => {
-                    if unchanged_for < REFUSAL_TIME {
-                        continue;
-                    }
-                    refusal.as_deref()
-                }
-                Need::Detour(_) | Need::Reassignment | Need::Election if !is_open(&step.order) => {
-                    Some("its order was canceled")
-                }
                 Need::Time | Need::Directories(_)
                     if !is_open(&step.order) && self.cancel(&step, &need, survey).await? =>
                 {
-                    Some("its order was canceled")
+                    Some(CANCELED)
                 }
                 // Another target would not help while there is no leader to copy from.
                 Need::Time if !step.has_source(survey) => {
@@ -309,11 +295,10 @@ impl<'a> Executor<'a> {
                     self.memory.avoided.extend(step.directories.keys());
                     Some("it has made no progress for two minutes")
                 }
-                Need::Doubt(reason) if unchanged_for > DOUBT_TIME => Some(*reason),
-                Need::Election if unchanged_for > CATCH_UP_TIME_MAX => {
-                    Some("its new leader has not caught up, or was not elected")
-                }
-                _ => continue,
+                _ => match need.failure(unchanged_for, refusal.as_deref(), is_open(&step.order)) {
+                    None => continue,
+                    failure => failure,
+                },
             };
             self.end_step(index, failure);
         }
@@ -346,8 +331,7 @@ impl<'a> Executor<'a> {
         if let Need::Directories(brokers) = need {
             // A request for a replica's current directory cancels its move to another directory.
             let current = |id: &i32| {
-                let directories = &survey.cluster.broker(*id)?.directories;
-                let directory = directories.get(partition.replica(*id)?.directory?)?;
+                let (directory, _) = survey.cluster.directory_of(partition.replica(*id)?)?;
                 Some(((*id, step.name()), directory.path.clone()))
             };
             let paths = brokers.iter().filter_map(current).collect_map();
@@ -365,15 +349,10 @@ impl<'a> Executor<'a> {
     /// Stores the steps and the throttles that they need, and then sets those throttles.
     async fn throttle(&mut self, survey: &Survey, state: &State) -> Result<()> {
         let steps = &self.progress.steps;
-        // All copies share the rates of the brokers, so the lowest limit applies.
-        let limits = |step: &Step| {
-            let order = state.orders.values().find(|order| order.id == step.order)?;
-            (!step.directories.is_empty()).then_some(order.limits)
-        };
         let next = steps.iter().chain(self.queue.iter().take(LOOKAHEAD));
-        let limits = next.filter_map(limits).min_by_key(|limits| limits.rate_max);
+        let limits = lowest_limits(next, &state.orders);
         self.memory.adapt(steps, survey);
-        let rate = self.memory.rate.within(limits.unwrap_or_default());
+        let rate = self.memory.rate.within(limits);
         let is_continuing = !self.queue.is_empty() && !state.is_paused;
         self.progress.throttles.retain_registered(survey);
         let wanted =

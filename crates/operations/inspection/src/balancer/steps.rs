@@ -4,17 +4,26 @@
 //! for. A topic that was deleted and created again is recognized by its id.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
 
 use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Reason, Replica, Scope};
 use client::TopicPartition;
 use serde::{Deserialize, Serialize};
 
+use super::handover::CATCH_UP_TIME_MAX;
+use super::orders::Orders;
 use super::{Limits, Survey};
 
 /// The most copies that a broker sends or receives at a time.
 const COPY_COUNT_MAX: usize = 5;
 /// The most changes of leaders at a time. Each change makes clients refresh their metadata.
 const ELECTION_COUNT_MAX: usize = 100;
+/// The time for which a broker's metadata may lag behind the controller.
+const DOUBT_TIME: Duration = Duration::from_secs(10);
+/// A request can fail although the controller has accepted it, for example if the connection
+/// closes. Its step is therefore given up only if no reassignment appears within this time.
+const REFUSAL_TIME: Duration = Duration::from_secs(2);
+pub(super) const CANCELED: &str = "its order was canceled";
 
 /// A move in the form in which it is stored.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -59,6 +68,29 @@ pub(super) enum Need {
     /// The partition is not as the step expects. A broker's metadata may lag behind the controller,
     /// so the step is given up only if that lasts.
     Doubt(&'static str),
+}
+
+impl Need {
+    /// Returns the reason to give up a step that has no copy to take back. `refusal` is the
+    /// controller's error for the step's request, and `is_ordered` is true while its order exists.
+    pub(super) fn failure<'a>(
+        &self,
+        unchanged_for: Duration,
+        refusal: Option<&'a str>,
+        is_ordered: bool,
+    ) -> Option<&'a str> {
+        match self {
+            Self::Detour(_) | Self::Reassignment if refusal.is_some() => {
+                refusal.filter(|_| unchanged_for >= REFUSAL_TIME)
+            }
+            Self::Detour(_) | Self::Reassignment | Self::Election if !is_ordered => Some(CANCELED),
+            Self::Doubt(reason) if unchanged_for > DOUBT_TIME => Some(reason),
+            Self::Election if unchanged_for > CATCH_UP_TIME_MAX => {
+                Some("its new leader has not caught up, or was not elected")
+            }
+            _ => None,
+        }
+    }
 }
 
 impl Step {
@@ -185,9 +217,9 @@ impl Step {
             return Need::Time;
         }
         let is_misplaced = |(id, path): &(&i32, &String)| {
-            let directories = survey.cluster.broker(**id).map_or(&[][..], |it| &it.directories);
-            let current = partition.replica(**id).and_then(|it| directories.get(it.directory?));
-            directories.len() > 1 && current.is_none_or(|current| current.path != **path)
+            let has_choice = survey.cluster.broker(**id).is_some_and(|it| it.directories.len() > 1);
+            let current = partition.replica(**id).and_then(|it| survey.cluster.directory_of(it));
+            has_choice && current.is_none_or(|(current, _)| current.path != **path)
         };
         let misplaced =
             Vec::from_iter(self.directories.iter().filter(is_misplaced).map(|it| *it.0));
@@ -221,10 +253,7 @@ impl Step {
     }
 
     fn leaves_full_disk(&self, partition: &Partition, survey: &Survey) -> bool {
-        let space = |replica: &Replica| {
-            let broker = survey.cluster.broker(replica.broker)?;
-            broker.volumes[broker.directories.get(replica.directory?)?.volume]
-        };
+        let space = |replica: &Replica| survey.cluster.directory_of(replica)?.1;
         let is_leaving = |id: i32| !self.to.contains(&id) || self.directories.contains_key(&id);
         let leaving = partition.replicas.iter().filter(|it| is_leaving(it.broker));
         leaving.filter_map(space).any(|space| space.share() > self.disk_share)
@@ -265,6 +294,13 @@ impl Step {
             && (is_healthy || !self.is_optional)
             && self.directories.iter().all(fits)
     }
+}
+
+/// All copies share the rates of the brokers, so returns the lowest limits of their orders.
+pub(super) fn lowest_limits<'a>(steps: impl Iterator<Item = &'a Step>, orders: &Orders) -> Limits {
+    let copies = steps.filter(|step| !step.directories.is_empty());
+    let ordered = copies.filter_map(|step| orders.values().find(|order| order.id == step.order));
+    ordered.map(|order| order.limits).min_by_key(|limits| limits.rate_max).unwrap_or_default()
 }
 
 /// Moves the steps that may start now from the first `count` steps of `queue` to `active`, and
@@ -331,6 +367,33 @@ mod tests {
     fn a_broker_has_at_most_five_copies_at_a_time() {
         let survey = survey(&[1, 2, 3], &[&[1][..]; 8]);
         assert_eq!(admitted(steps(&survey), &survey), [5, 3]);
+    }
+
+    #[test]
+    fn the_order_with_the_lowest_throttle_limits_all_copies() {
+        let mut steps = steps(&survey(&[1, 2], &[&[1], &[1]]));
+        steps[1].order = "b".into();
+        let order = |id: &str, rate_max| Order {
+            id: id.into(),
+            task: Task::Steps(Vec::new()),
+            limits: Limits { rate_max, ..Limits::default() },
+        };
+        let orders = [(OrderKey::Automatic, order("a", 900)), (OrderKey::Cluster, order("b", 50))];
+        let lowest = |steps: &VecDeque<Step>| lowest_limits(steps.iter(), &orders.clone().into());
+        assert_eq!(lowest(&steps).rate_max, 50);
+        // A change of leaders copies nothing, so its order does not count.
+        steps[1].directories.clear();
+        assert_eq!(lowest(&steps).rate_max, 900);
+    }
+
+    /// If such a step ended at once, an accepted reassignment would run without a throttle.
+    #[test]
+    fn a_step_whose_request_has_failed_waits_for_its_reassignment_to_appear() {
+        for is_ordered in [true, false] {
+            let after = |time| Need::Reassignment.failure(time, Some("disconnected"), is_ordered);
+            assert_eq!([Duration::ZERO, REFUSAL_TIME].map(after), [None, Some("disconnected")]);
+        }
+        assert_eq!(Need::Time.failure(REFUSAL_TIME, Some("disconnected"), true), None);
     }
 
     #[test]

@@ -2,6 +2,10 @@
 //!
 //! Invariant: a broker that does not respond counts as down, and the sizes that only such a broker
 //! knows stay unknown.
+//!
+//! No standard request returns the replicas together with the reassignments, and a broker's metadata
+//! lags behind the controller. A partition whose move has just begun or ended can therefore have its
+//! old and its new replicas without a listed reassignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,6 +30,7 @@ use protocol::generated::{
 use protocol::{Collect, ErrorCode, Uuid, health_checks};
 use terminal::measures::id_list;
 
+use super::Step;
 use crate::TOOL_TIMEOUT;
 use crate::administration::Administration;
 use crate::broker_findings;
@@ -277,6 +282,22 @@ impl Survey {
             let replica = partition.replicas.iter_mut().find(|replica| replica.broker == *id);
             if let Some(replica) = replica.filter(|it| has_failed && it.directory.is_none()) {
                 replica.state = ReplicaState::Failed;
+            }
+        }
+    }
+
+    /// If a partition has both the old and the new replicas of a step, shows that partition as any
+    /// other partition that is being reassigned.
+    pub(super) fn recognize<'a>(&mut self, steps: impl Iterator<Item = &'a Step>) {
+        for step in steps {
+            let Some(partition) = self.cluster.partition_mut(&step.topic, step.partition) else {
+                continue;
+            };
+            let removed = step.from.iter().filter(|id| !step.to.contains(id));
+            let both = Vec::from_iter(step.to.iter().chain(removed).copied());
+            if both.len() > step.from.len().max(step.to.len()) && partition.brokers() == both {
+                partition.replicas.truncate(step.to.len());
+                partition.hold = Hold::All;
             }
         }
     }

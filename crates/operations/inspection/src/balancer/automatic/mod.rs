@@ -8,6 +8,7 @@
 //! an operator gives an order.
 
 mod ledger;
+mod own_partitions;
 mod policy;
 mod situation;
 mod watcher;

@@ -17,7 +17,8 @@ use protocol::{Collect, Uuid, mutant};
 use terminal::measures::{bytes, count_of, id_list};
 
 use super::ledger::{DAY_MS, Ledger, Mover};
-use super::situation::Situation;
+use super::own_partitions::OwnPartitions;
+use super::situation::{Situation, automatic_steps};
 use super::{BASE_TIME_MAX, Mode, Settings};
 use crate::balancer::{State, Step, Survey};
 
@@ -81,13 +82,14 @@ impl Policy {
     ) -> Verdict {
         let may_act = self.ledger.advance(&survey, millis(elapsed));
         survey.apply_orders(&state.orders);
+        survey.recognize(automatic_steps(state).iter().chain(&state.progress.steps));
         let mut situation = Situation { survey, state, settings };
-        situation.recognize_own_moves();
         self.note_moves(&situation);
         let is_calm = situation.is_calm();
         mutant!(balancer_optimizes_while_replicas_lag: is_calm = true);
         self.calm_since_ms = self.since(self.calm_since_ms, is_calm);
-        situation.mark_unwritable_replicas();
+        OwnPartitions::of(&situation.survey)
+            .mark_unwritable_replicas(&mut situation.survey.cluster);
         situation.mark_brokers(&self.ledger, &self.avoided.keys().copied().collect_set());
         situation.hold_partitions(&self.ledger);
         let (listed, acts) = (situation.open_steps(), settings.mode >= Mode::Heal);
@@ -129,12 +131,19 @@ impl Policy {
         steps: &[Step],
         verdict: &mut Verdict,
     ) -> Vec<Move> {
-        let plan = situation.plan(Scope::Replacements, None);
-        let missing = plan.shortfalls.iter().filter(|it| it.reason == Reason::MissingReplica);
+        let mut plan = situation.plan(Scope::Replacements, None);
         // The partitions of the steps in progress are held, and may still show their lost replicas.
-        let is_moving = !situation.state.progress.steps.is_empty();
-        let missing = missing.filter(|it| it.cause != Cause::Held || !is_moving);
-        verdict.problems.extend(missing.map(ToString::to_string));
+        let moving = situation.state.progress.steps.iter();
+        let moving = moving.map(|step| step.name().to_string()).collect_set();
+        for shortfall in plan.shortfalls.iter_mut().filter(|it| it.reason == Reason::MissingReplica)
+        {
+            if shortfall.cause == Cause::Held {
+                shortfall.subjects.retain(|name| !moving.contains(name));
+            }
+            verdict
+                .problems
+                .extend((!shortfall.subjects.is_empty()).then(|| shortfall.to_string()));
+        }
         let mut blocked = plan
             .moves
             .iter()

@@ -3,15 +3,13 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use balance::{
-    BrokerState, DirectoryState, Hold, Move, Partition, Plan, Replica, ReplicaState, Scope,
-};
-use protocol::topic_names::CONSUMER_OFFSETS;
+use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Plan, ReplicaState, Scope};
 use protocol::{Collect, health_checks, mutant};
 
 use super::Settings;
 use super::ledger::{Ledger, Mover};
-use crate::balancer::{GROUP, OrderKey, State, Step, Survey, TOPIC, Task};
+use super::own_partitions::OwnPartitions;
+use crate::balancer::{OrderKey, State, Step, Survey, Task};
 
 pub(super) struct Situation<'a> {
     pub(super) survey: Survey,
@@ -20,50 +18,6 @@ pub(super) struct Situation<'a> {
 }
 
 impl Situation<'_> {
-    /// A broker's metadata and the controller's list of reassignments are read at different
-    /// moments, so a partition can have the old and the new replicas of a step without being
-    /// listed. Shows such a partition as the survey shows any other reassignment.
-    pub(super) fn recognize_own_moves(&mut self) {
-        let steps =
-            Vec::from_iter(self.own_steps().iter().chain(&self.state.progress.steps).cloned());
-        for step in steps {
-            let cluster = &mut self.survey.cluster;
-            let Some(partition) = cluster.partition_mut(&step.topic, step.partition) else {
-                continue;
-            };
-            let removed = step.from.iter().filter(|id| !step.to.contains(id));
-            let both = Vec::from_iter(step.to.iter().chain(removed).copied());
-            if both.len() > step.from.len().max(step.to.len()) && partition.brokers() == both {
-                partition.replicas.truncate(step.to.len());
-                partition.hold = Hold::All;
-            }
-        }
-    }
-
-    /// If most replicas of a partition that an executor needs are on full or stalled disks, no
-    /// order can be stored to relieve those disks. Marks such replicas as failed, so that they are
-    /// healed.
-    pub(super) fn mark_unwritable_replicas(&mut self) {
-        for (topic, index) in own_partitions(&self.survey) {
-            let cluster = &mut self.survey.cluster;
-            let is_closed = |replica: &Replica| {
-                let broker = cluster.broker(replica.broker);
-                let directory = broker.and_then(|it| it.directories.get(replica.directory?));
-                directory.is_some_and(|it| it.state == DirectoryState::Closed)
-            };
-            let replicas = cluster.partition(topic, index).map_or(&[][..], |it| &it.replicas);
-            let closed =
-                replicas.iter().filter(|it| is_closed(it)).map(|it| it.broker).collect_set();
-            if closed.len() * 2 > replicas.len()
-                && let Some(partition) = cluster.partition_mut(topic, index)
-            {
-                let unwritable =
-                    partition.replicas.iter_mut().filter(|it| closed.contains(&it.broker));
-                unwritable.for_each(|replica| replica.state = ReplicaState::Failed);
-            }
-        }
-    }
-
     /// Marks the brokers that have been down for too long, and closes the `avoided` brokers.
     pub(super) fn mark_brokers(&mut self, ledger: &Ledger, avoided: &BTreeSet<i32>) {
         for broker in &mut self.survey.cluster.brokers {
@@ -84,11 +38,8 @@ impl Situation<'_> {
 
     /// Holds the partitions that are moving, have moved recently, or are excluded.
     pub(super) fn hold_partitions(&mut self, ledger: &Ledger) {
-        // While a partition that an executor needs is unavailable, no executor can end a step. A
-        // stored step must therefore not keep such a partition from being healed.
-        let own = own_partitions(&self.survey);
-        let steps = self.state.progress.steps.iter();
-        for step in steps.filter(|step| !own.contains(&(&step.topic, step.partition))) {
+        let own = OwnPartitions::of(&self.survey);
+        for step in self.state.progress.steps.iter().filter(|step| !own.contains(step)) {
             self.survey.hold(&step.name(), Hold::All);
         }
         let present = self.brokers(|state| state != BrokerState::Lost);
@@ -142,10 +93,7 @@ impl Situation<'_> {
 
     /// Returns the steps of the last automatic order, which may be complete.
     pub(super) fn own_steps(&self) -> &[Step] {
-        match self.state.automatic().map(|order| &order.task) {
-            Some(Task::Steps(steps)) => steps,
-            _ => &[],
-        }
+        automatic_steps(self.state)
     }
 
     pub(super) fn open_steps(&self) -> &[Step] {
@@ -190,14 +138,14 @@ impl Situation<'_> {
     }
 }
 
+pub(super) fn automatic_steps(state: &State) -> &[Step] {
+    match state.automatic().map(|order| &order.task) {
+        Some(Task::Steps(steps)) => steps,
+        _ => &[],
+    }
+}
+
 fn is_in_maintenance(state: &State, broker: i32) -> bool {
     let order = state.orders.get(&OrderKey::Broker(broker));
     order.is_some_and(|order| matches!(order.task, Task::Maintain { .. }))
-}
-
-/// Returns the partitions that an executor needs: the balancer's own, and the group's.
-pub(super) fn own_partitions(survey: &Survey) -> [(&'static str, i32); 2] {
-    let offsets = survey.cluster.topics.iter().find(|topic| &*topic.name == CONSUMER_OFFSETS);
-    let count = offsets.map_or(1, |topic| topic.partitions.len() as i32);
-    [(TOPIC, 0), (CONSUMER_OFFSETS, java::hash::partition_for(GROUP, count))]
 }

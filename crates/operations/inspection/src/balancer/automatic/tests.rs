@@ -278,6 +278,17 @@ fn a_step_that_starts_during_a_survey_neither_cancels_its_order_nor_is_a_problem
 }
 
 #[test]
+fn a_held_partition_that_lacks_a_replica_is_reported_while_other_partitions_are_healed() {
+    let mut model = Model::of(Mode::Heal, survey(&[1, 2, 3], &[&[1, 2], &[1, 2]]));
+    model.partitions()[1].hold = balance::Hold::All;
+    model.set_running(2, false);
+    model.state.progress.steps = (0..16).find_map(|_| model.decide()).unwrap();
+    model.decide();
+    let problems = model.problems.concat();
+    assert!(problems.contains("t-1") && !problems.contains("t-0"), "{problems}");
+}
+
+#[test]
 fn a_full_disk_is_relieved_while_another_broker_stays_down_for_maintenance() {
     let mut model = Model::of(Mode::Heal, survey(&[1, 2, 3], &[&[1], &[2, 3]]));
     let task = Task::Maintain { led: [].into() };

@@ -10,8 +10,8 @@ use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
 use super::ledger::{DAY_MS, Ledger};
+use super::own_partitions::OwnPartitions;
 use super::policy::{Policy, Verdict};
-use super::situation::own_partitions;
 use super::{Host, Mode, Settings, Status, TICK, View, opened};
 use crate::administration::Administration;
 use crate::balancer::executor::is_final;
@@ -141,7 +141,7 @@ impl<'a> Watcher<'a> {
         if settings.needs_all_brokers && is_mixed && state.ledger.is_none() {
             settings.mode = Mode::Advise;
         }
-        let own = own_partitions(&survey);
+        let own = OwnPartitions::of(&survey);
         let policy = self.policy(&state, &survey);
         let Verdict { mut steps, problems, advice } =
             policy.decide(survey, &state, &settings, elapsed);
@@ -149,8 +149,7 @@ impl<'a> Watcher<'a> {
         let ledger = (is_new && settings.mode >= Mode::Heal).then(|| policy.ledger.clone());
         (self.status.problems, self.status.advice) = (problems, advice);
         if let Some(steps) = &mut steps {
-            let is_own =
-                |step: &mut Step| step.is_healing() && own.contains(&(&step.topic, step.partition));
+            let is_own = |step: &mut Step| step.is_healing() && own.contains(step);
             self.reassign(steps.extract_if(.., is_own).collect()).await;
         }
         // Without the stored orders, a broker in maintenance would be taken for a failed broker.
