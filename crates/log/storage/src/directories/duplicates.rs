@@ -123,6 +123,8 @@ pub(super) async fn settle(
     duplicates
 }
 
+/// The loader has no source of randomness. The time is unique enough, because a startup sets aside
+/// at most one copy of a partition in each log directory.
 fn stray_name(topic_partition: &TopicPartition, now_ms: i64) -> String {
     let stage = PartitionDirectoryStage::Stray(Uuid::from_u128(now_ms.unsigned_abs().into()));
     PartitionDirectoryName { topic_partition: topic_partition.clone(), stage }.to_string()

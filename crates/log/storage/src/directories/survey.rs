@@ -38,9 +38,6 @@ pub struct Survey {
     pub deleted: Vec<String>,
     /// The `-future` directories, which hold the copies of partitions that were being moved here.
     pub future: Vec<String>,
-    /// The `-stray` directories, which hold partitions that were set aside. They are not loaded or
-    /// deleted.
-    pub stray: Vec<String>,
     /// The `-stray` directories that this startup has made of the outdated copies of partitions.
     pub set_aside: Vec<String>,
     /// The unrecognized files and directories, which are left untouched.
@@ -70,7 +67,8 @@ impl Survey {
                 PartitionDirectoryStage::Live => survey.partitions.push(name.topic_partition),
                 PartitionDirectoryStage::Delete(_) => survey.deleted.push(entry.name),
                 PartitionDirectoryStage::Future(_) => survey.future.push(entry.name),
-                PartitionDirectoryStage::Stray(_) => survey.stray.push(entry.name),
+                // A partition that was set aside is neither loaded nor deleted.
+                PartitionDirectoryStage::Stray(_) => {}
             }
         }
         survey.partitions.sort();

@@ -323,9 +323,9 @@ fn a_partition_that_is_set_aside_keeps_its_files_and_leaves_its_name() {
         let anew = node.create("t-0", 1002).await.unwrap();
         assert!(values(&anew).await.is_empty());
         node.close().await;
-        let node = Node::start(&disk).await;
+        let _restarted = Node::start(&disk).await;
         let stray = format!("t-0.{}-stray", "0".repeat(31) + "a");
-        assert_eq!(node.reports[0].survey.stray, [stray]);
+        assert!(list(disk.as_ref(), PATHS[0]).await.contains(&stray));
     });
 }
 

@@ -309,7 +309,6 @@ fn what_is_no_partition_is_told_and_left_alone() {
         assert_eq!(survey.partitions, [topic_partition("t-3")]);
         assert_eq!(survey.deleted, names[..1]);
         assert_eq!(survey.future, names[1..2]);
-        assert_eq!(survey.stray, names[2..3]);
         assert_eq!(survey.ignored, ["lost+found", "notes"]);
 
         let early = node.remove_due(NOW_MS + DELETE_DELAY_MS - 1).await;
@@ -381,6 +380,26 @@ fn a_copy_outside_the_assigned_directory_of_a_replicated_partition_is_set_aside(
             assert!(list(disk.as_ref(), &kept).await.iter().any(|name| name.contains(".log")));
         });
     }
+}
+
+#[test]
+fn two_copies_stop_the_start_while_the_assignment_of_the_directory_is_pending() {
+    let (_, disk) = disk();
+    run(async {
+        for path in PATHS {
+            fill_alone(&disk, path, &[("t-0", &["a"])]).await;
+        }
+        let replica = storage::directories::ReplicatedLog {
+            leader_epoch: protocol::ids::LeaderEpoch(0),
+            directory: Some(Uuid::from_u128(0)),
+        };
+        let claimed = claim(&disk, &both()).await.unwrap();
+        let loaded = claimed.load(settings(), &|_| config(), &|_| Some(replica), NOW_MS).await;
+        assert!(loaded.unwrap_err().to_string().contains("move the unwanted copy"));
+        for path in PATHS {
+            assert!(list(disk.as_ref(), path).await.contains(&"t-0".to_owned()));
+        }
+    });
 }
 
 #[test]
