@@ -107,13 +107,15 @@ impl Authorizer {
             let is_allowed = decision.is_some_and(Decision::is_allowed);
             (is_allowed, (!is_allowed || audits_allowed).then(|| audit::reason(decision)))
         });
-        let Sender { principal, host, .. } = sender;
-        let Action { operation, resource, .. } =
-            Action { principal, host, operation, resource }.effective();
-        match reason {
-            Some(reason) if is_allowed => audit::log_allowed(sender, operation, resource, &reason),
-            Some(reason) => self.audit.log_denied(sender, operation, resource, &reason),
-            None => {}
+        if let Some(reason) = reason {
+            let Sender { principal, host, .. } = sender;
+            let Action { operation, resource, .. } =
+                Action { principal, host, operation, resource }.effective();
+            if is_allowed {
+                audit::log_allowed(sender, operation, resource, &reason);
+            } else {
+                self.audit.log_denied(sender, operation, resource, &reason);
+            }
         }
         is_allowed
     }
