@@ -72,6 +72,28 @@ mod tests {
     }
 
     #[test]
+    fn groups_go_where_java_puts_them() {
+        // Group, Java's `hashCode()`, and the partition of fifty.
+        let known = [
+            ("", 0, 0),
+            ("a", 97, 47),
+            ("abc", 96_354, 4),
+            ("hello", 99_162_322, 22),
+            ("test-group", 627_841_412, 12),
+            ("console-consumer-34488", 160_363_218, 18),
+            ("gr\u{fc}n", 3_185_949, 49),
+            ("\u{1f600}", 1_772_899, 49),
+            ("my-group", -1906497762, 12),
+            // The one hash that has no absolute value.
+            ("polygenelubricants", i32::MIN, 0),
+        ];
+        for (group_id, hash, partition) in known {
+            assert_eq!(string(group_id), hash, "{group_id}");
+            assert_eq!(partition_for(group_id, 50), partition, "{group_id}");
+        }
+    }
+
+    #[test]
     fn keys_are_ordered_by_bucket_and_then_by_insertion() {
         let mut keys = [17, 4, 1];
         sort(&mut keys, |key| *key);
