@@ -1,9 +1,10 @@
 //! The balancer's orders and moves, and the plan that `klamm cluster balance` would make.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
-use balance::Move;
+use balance::{Move, Topic};
 use inspection::administration::Administration;
 use inspection::balancer::{Limits, Order, OrderKey, Survey, Task};
 use serde_json::{Value, json};
@@ -46,9 +47,15 @@ pub(super) async fn plan(caller: Caller) -> Result<Json<Value>> {
     survey.apply_orders(&state.orders);
     let task = Task::Balance { only_leaders: false, excluded_topics: [].into(), sample_seconds: 0 };
     let order = Order::new(admin.cluster(), task, Limits::default());
+    let mut topics = BTreeMap::new();
+    for topic in &survey.cluster.topics {
+        topics.insert(topic.name.to_string(), replica_counts(topic));
+    }
     // Planning a large cluster takes seconds.
     let planning = tokio::task::spawn_blocking(move || survey.plan(OrderKey::Cluster, &order));
     let plan = planning.await.map_err(|error| ApiError::conflict(error.to_string()))?;
+    let moves = &plan.moves[..plan.moves.len().min(MOVE_COUNT_MAX)];
+    topics.retain(|name, _| moves.iter().any(|planned| &*planned.topic == name.as_str()));
     let broker = |(id, before): (&i32, &balance::Usage)| {
         let both = [*before, plan.after.get(id).copied().unwrap_or_default()];
         json!({
@@ -59,21 +66,40 @@ pub(super) async fn plan(caller: Caller) -> Result<Json<Value>> {
         })
     };
     let row = |planned: &Move| {
+        let copies = planned.to.iter().filter(|placement| placement.copied_to.is_some());
+        let copied_to = Vec::from_iter(copies.map(|placement| placement.broker));
         json!({
             "topic": &*planned.topic,
             "partition": planned.partition,
             "from": planned.from,
             "to": planned.brokers(),
-            "bytes": planned.copied_bytes(),
+            "copiedTo": copied_to,
+            "leader": planned.leader,
+            "newLeader": planned.new_leader,
             "purpose": planned.reason.to_string(),
         })
     };
     Ok(Json(json!({
         "brokers": Vec::from_iter(plan.before.iter().map(broker)),
-        "moves": Vec::from_iter(plan.moves.iter().take(MOVE_COUNT_MAX).map(row)),
+        "moves": Vec::from_iter(moves.iter().map(row)),
+        "topics": topics,
         "moveCount": plan.moves.len(),
         "bytes": plan.copied_bytes(),
         "shortfalls": Vec::from_iter(plan.shortfalls.iter().map(ToString::to_string)),
         "command": caller.settings.command("cluster balance", &["--execute"]),
     })))
+}
+
+/// Returns the numbers of the topic's replicas and leaders on each broker. The page compares them
+/// with the replica map, to notice that a folded topic has changed since the plan.
+fn replica_counts(topic: &Topic) -> BTreeMap<i32, [usize; 2]> {
+    let mut counts = BTreeMap::<i32, [usize; 2]>::new();
+    for partition in &topic.partitions {
+        for replica in &partition.replicas {
+            let [replica_count, leader_count] = counts.entry(replica.broker).or_default();
+            *replica_count += 1;
+            *leader_count += usize::from(partition.leader == Some(replica.broker));
+        }
+    }
+    counts
 }
