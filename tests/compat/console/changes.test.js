@@ -167,13 +167,55 @@ test("replicas move, leaders are elected, and a throttled move is cancelled", as
   await tool("topics", "--delete", "--topic", "moved");
 });
 
-test("the balancer previews a plan, and is paused and resumed", async (t) => {
-  await tool("topics", "--create", "--topic", "skewed", "--replica-assignment", "1:2,1:2,1:2,1:2");
-  const page = await open(t, server, "/map");
-  await page.getByRole("link", { name: "Balancer" }).click();
+test("the balancer previews a plan on the map, and is paused and resumed", async (t) => {
+  const assignment = Array(12).fill("1:2").join();
+  await tool("topics", "--create", "--topic", "skewed", "--replica-assignment", assignment);
+  await everywhere("skewed", /PartitionCount: 12/);
+  const page = await open(t, server, "/map?filter=skewed");
+  const topic = page.locator('[data-topic="skewed"]');
+  const mark = (scope, node, name) =>
+    scope.locator(`[data-node="${node}"]`).getByRole("img", { name });
+  const response = page.waitForResponse("**/api/balancer/plan");
   await click(page, "Preview a plan");
-  await see(page.getByRole("table", { name: "Planned moves" }), "skewed");
+  const plan = await (await response).json();
+  const moves = plan.moves.filter((move) => move.topic === "skewed");
+  await see(page, `The plan has ${plan.moveCount} moves`);
+  await see(page, /cluster balance.*--execute/);
+  const { replicas } = plan.brokers.find(({ id }) => id === 3);
+  await see(page.locator('.totals [data-node="3"]'), replicas.join(" → "));
+
+  const copies = moves.filter(({ to }) => to.includes(3));
+  const { partition, to, purpose } = copies[0];
+  const row = topic.locator(".partition").nth(partition);
+  await mark(row, 3, "Would be copied here").waitFor();
+  await mark(row, to.includes(1) ? 2 : 1, "Would leave").waitFor();
+  await see(row, purpose);
+  assert.equal(await mark(topic, 3, "Would be copied here").count(), copies.length);
+  const election = moves.findLast(({ newLeader }) => newLeader !== null);
+  const elected = topic.locator(".partition").nth(election.partition);
+  await mark(elected, election.newLeader, "Would lead").waitFor();
+  await mark(elected, 1, "Would stop leading").waitFor();
   await checkAccessibility(page);
+  await click(page, "Partitions of skewed");
+  const gains = mark(topic.locator(".planned"), 3, "Would be copied here").locator("..");
+  assert.equal(await gains.innerText(), String(copies.length));
+
+  // A partition that has changed loses its marks, and so does its folded topic.
+  const file = `${fixture.scratch}/skewed.json`;
+  const partitions = [{ topic: "skewed", partition, replicas: [1, 3] }];
+  await writeFile(file, JSON.stringify({ version: 1, partitions }));
+  await tool("reassign-partitions", "--execute", "--reassignment-json-file", file);
+  await see(topic, "changed since the plan");
+  assert.equal(await topic.locator(".mark").count(), 0);
+  await visit(page, "/map", { topic: "skewed" });
+  await see(row, "changed since the plan");
+  assert.equal(await row.locator(".mark").count(), 0);
+  assert.equal(await mark(topic, 3, "Would be copied here").count(), copies.length - 1);
+  await click(page, "Close the preview");
+  assert.equal(await page.locator(".mark, .reason, .totals").count(), 0);
+
+  await visit(page, "/map");
+  await page.getByRole("link", { name: "Balancer", exact: true }).click();
   for (const [label, change] of [
     ["Pause", "not paused → paused"],
     ["Resume", "paused → not paused"],

@@ -12,11 +12,14 @@ import { failure, loading } from "./layout.js";
  * @param {import("../lib/router.js").Page} page
  * @param {() => Promise<T>} load
  * @param {(data: T) => import("../lib/dom.js").Child} render
+ * @param {EventTarget} [state] Further input of `render`. Its event `change` renders the last data.
  */
-export function live(page, load, render) {
+export function live(page, load, render, state) {
   const element = h("div", { class: "stack" }, loading());
   /** @type {T | undefined} */
   let data;
+  /** @type {(() => HTMLElement) | undefined} */
+  let message = loading;
   let isLoading = false;
   let isDue = false;
 
@@ -32,16 +35,21 @@ export function live(page, load, render) {
   }
 
   async function loadOnce() {
-    let message;
     try {
       data = await load();
+      message = undefined;
     } catch (error) {
       if (error instanceof ApiError && error.status >= 400 && error.status < 500) data = undefined;
-      message = failure(error);
+      message = () => failure(error);
     }
-    if (!page.signal.aborted) patch(element, message, data !== undefined && render(data));
+    draw();
   }
 
+  function draw() {
+    if (!page.signal.aborted) patch(element, message?.(), data !== undefined && render(data));
+  }
+
+  state?.addEventListener("change", draw, { signal: page.signal });
   onUpdate((status) => status.isDisconnected || reload(), page.signal);
   reload();
   return element;

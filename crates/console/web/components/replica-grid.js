@@ -1,17 +1,20 @@
 // The grid of the replica map: a column per broker, and a row per topic or partition. A line joins
-// each follower to its leader, and an arrow shows a recent change of leader.
+// each follower to its leader, and an arrow shows a recent change of leader. A previewed plan
+// adds its marks and reasons to the rows.
 
 import { url } from "../lib/api.js";
 import { h, plain, text } from "../lib/dom.js";
-import { bytes, countOf } from "../lib/format.js";
+import { bytes, count, countOf } from "../lib/format.js";
 import { tag } from "./badge.js";
 import { brokerBadge, brokerLink, isHealthy } from "./broker.js";
 import { iconButton } from "./icon.js";
-import { ROLES, symbol, tally } from "./replica.js";
+import { topicChanges } from "./plan.js";
+import { ROLES, markSymbol, markTally, symbol, tally } from "./replica.js";
 import { healthBadge, topicLink } from "./topic.js";
 
 /** @import { Page } from "../lib/router.js" */
 /** @import { Broker } from "./broker.js" */
+/** @import { Change, Plan, Usage } from "./plan.js" */
 /** @import { Role } from "./replica.js" */
 /** @typedef {{ health: import("./topic.js").Health, isSettled: boolean }} Status */
 /** @typedef {{ node: number, role: Role, isLeaving: boolean, sizeBytes: number | null }} Replica */
@@ -32,8 +35,9 @@ import { healthBadge, topicLink } from "./topic.js";
  * @param {Page} page
  * @param {{ nodes: Broker[], controller: number | null }} cluster
  * @param {Topic[]} topics
+ * @param {Plan} [plan]
  */
-export function replicaGrid(page, { nodes, controller }, topics) {
+export function replicaGrid(page, { nodes, controller }, topics, plan) {
   const head = h(
     "tr",
     null,
@@ -48,7 +52,8 @@ export function replicaGrid(page, { nodes, controller }, topics) {
       "table",
       { "aria-label": "Replicas" },
       h("thead", null, head),
-      topics.map((topic) => topicRows(page, nodes, topic)),
+      plan && totalRows(nodes, plan),
+      topics.map((topic) => topicRows(page, nodes, topic, plan)),
     ),
   );
 }
@@ -68,11 +73,44 @@ function nodeHeading(node, isController) {
 }
 
 /**
+ * The figures of each broker before and after the plan.
+ * @param {Broker[]} nodes
+ * @param {Plan} plan
+ */
+function totalRows(nodes, { brokers }) {
+  /** @type {(label: string, figure: Exclude<keyof Usage, "id">, format: typeof bytes) => Node} */
+  const row = (label, figure, format) => {
+    const cells = nodes.map((node) => {
+      const values = brokers.find(({ id }) => id === node.id)?.[figure] ?? [];
+      const [before, after] = values.map((value) => format(value));
+      const both = [h("span", null, `${before} →`), " ", h("strong", null, after)];
+      return h("td", cellProps(node), before === after ? before : both);
+    });
+    return h("tr", null, h("th", { scope: "row" }, label), cells, h("td", { class: "state" }));
+  };
+  const title = "All topics, before → after the plan";
+  return h(
+    "tbody",
+    { class: "totals" },
+    h(
+      "tr",
+      null,
+      h("th", { scope: "rowgroup", colspan: nodes.length + 1 }, title),
+      h("td", { class: "state" }),
+    ),
+    row("Replicas", "replicas", count),
+    row("Leaders", "leaders", count),
+    row("Data", "bytes", bytes),
+  );
+}
+
+/**
  * @param {Page} page
  * @param {Broker[]} nodes
  * @param {Topic} topic
+ * @param {Plan} [plan]
  */
-function topicRows(page, nodes, topic) {
+function topicRows(page, nodes, topic, plan) {
   const { name, partitions, partitionCount } = topic;
   const isOpen = partitions.length > 0;
   const isAlone = page.params.has("topic");
@@ -81,6 +119,7 @@ function topicRows(page, nodes, topic) {
     onclick: () => setOpen(page, name, !isOpen),
   });
   const hasTallies = partitions.length < partitionCount;
+  const changes = plan && topicChanges(plan, topic);
   const all = h(
     "a",
     { href: url("/map", { topic: name }) },
@@ -98,8 +137,24 @@ function topicRows(page, nodes, topic) {
       ),
       h("td", { class: "state" }, healthBadge(topic)),
     ),
-    partitions.map((partition) => partitionRow(nodes, partition)),
+    hasTallies && changes && plannedRow(nodes, changes.total),
+    partitions.map((partition) => partitionRow(nodes, partition, changes?.of(partition))),
     isOpen && hasTallies && !isAlone && h("tr", null, h("td", { colspan: nodes.length + 2 }, all)),
+  );
+}
+
+/**
+ * The gains and losses of each broker in a topic whose partitions are not all shown.
+ * @param {Broker[]} nodes
+ * @param {Change} change
+ */
+function plannedRow(nodes, change) {
+  return h(
+    "tr",
+    { key: "planned", class: "planned" },
+    h("th", { scope: "row" }, note(change)),
+    nodes.map((node) => h("td", cellProps(node), markTally(marksOn(node, change)))),
+    h("td", { class: "state" }),
   );
 }
 
@@ -118,13 +173,15 @@ function setOpen(page, topic, isOpen) {
 /**
  * @param {Broker[]} nodes
  * @param {Partition} partition
+ * @param {Change} [change]
  */
-function partitionRow(nodes, partition) {
+function partitionRow(nodes, partition, change) {
   const { index, replicas, previousLeader } = partition;
   const leader = replicas.find((replica) => replica.role === "leader");
   const leaderColumn = nodes.findIndex((node) => node.id === leader?.node);
   const cells = nodes.map((node, column) => {
     const replica = replicas.find((it) => it.node === node.id);
+    const marks = marksOn(node, change);
     const distance = leader ? leaderColumn - column : 0;
     const style = { "--span": Math.abs(distance), "--direction": Math.sign(distance) };
     const move = {
@@ -138,17 +195,36 @@ function partitionRow(nodes, partition) {
       { ...cellProps(node), title: replica && describe(replica, replica === replicas[0]) },
       distance !== 0 && [
         replica && h("span", { class: "wire", key: "wire", "data-to": replica.role, style }),
+        marks.includes("add") && h("span", { class: "wire", key: "copy", "data-to": "add", style }),
         node.id === previousLeader && h("span", { ...move, style }),
       ],
       replica && [symbol(replica.role), h("small", null, remark(replica, leader))],
+      marks.length > 0 && h("span", { class: "marks", key: "marks" }, marks.map(markSymbol)),
     );
   });
   return h(
     "tr",
     { key: index, class: "partition" },
-    h("th", { scope: "row" }, index),
+    h("th", { scope: "row" }, index, change && [" ", note(change)]),
     cells,
     h("td", { class: "state" }, partitionState(partition)),
+  );
+}
+
+/**
+ * @param {Broker} node
+ * @param {Change} [change]
+ */
+function marksOn({ id }, change) {
+  return change?.marks.filter(({ node }) => node === id).map(({ mark }) => mark) ?? [];
+}
+
+/** @param {Change} change */
+function note(change) {
+  return h(
+    "span",
+    { class: change.marks.length > 0 ? "reason marked" : "reason" },
+    text(change.note),
   );
 }
 

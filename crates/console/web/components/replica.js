@@ -1,4 +1,4 @@
-// The symbols of replicas. Each role has its own shape, so none depends on colour.
+// The symbols of replicas. Each role and each mark has its own shape, so none depends on color.
 
 import { h } from "../lib/dom.js";
 
@@ -10,7 +10,17 @@ export const ROLES = {
   offline: { label: "Offline", path: "M6 6l8 8M14 6l-8 8" },
 };
 
+/** The changes that a plan would make to a replica. */
+const MARKS = {
+  add: { label: "Would be copied here", path: "M2 2h16v16H2zM6 10h8M10 6v8" },
+  remove: { label: "Would leave", path: "M10 1.5a8.5 8.5 0 1 0 0 17 8.5 8.5 0 0 0 0-17zM6 10h8" },
+  directory: { label: "Would change directory", path: "M2 4h6l2 3h8v9H2z" },
+  elect: { label: "Would lead", path: "M10 17V3M4.5 8.5L10 3l5.5 5.5" },
+  resign: { label: "Would stop leading", path: "M10 3v14M4.5 11.5L10 17l5.5-5.5" },
+};
+
 /** @typedef {keyof typeof ROLES} Role */
+/** @typedef {keyof typeof MARKS} Mark */
 
 /** @param {Role} role */
 export function symbol(role) {
@@ -30,10 +40,42 @@ export function tally(counts) {
   return h("span", { class: "tally" }, items);
 }
 
-export function legend() {
+/** @param {Mark} mark */
+export function markSymbol(mark) {
+  const props = { class: "mark", viewBox: "0 0 20 20", role: "img", key: mark };
+  const { label, path } = MARKS[mark];
+  return h(
+    "svg",
+    { ...props, "aria-label": label },
+    h("title", null, label),
+    h("path", { d: path }),
+  );
+}
+
+/**
+ * The number of planned changes of each kind.
+ * @param {Mark[]} planned
+ */
+export function markTally(planned) {
+  const items = marks().map((mark) => {
+    const { length } = planned.filter((other) => other === mark);
+    return length > 0 && h("span", { key: mark }, markSymbol(mark), length);
+  });
+  return planned.length > 0 && h("span", { class: "tally", key: "marks" }, items);
+}
+
+/** @param {boolean} hasMarks */
+export function legend(hasMarks) {
   const items = roles().map((role) => h("span", null, symbol(role), ROLES[role].label));
   const move = h("span", null, h("span", { class: "leader-move" }), "Leader just moved");
-  return h("div", { class: "legend", "aria-hidden": true }, items, move);
+  const planned = marks().map((mark) => h("span", null, markSymbol(mark), MARKS[mark].label));
+  return [[items, move], hasMarks && planned].map(
+    (entries) => entries && h("div", { class: "legend", "aria-hidden": true }, entries),
+  );
+}
+
+function marks() {
+  return /** @type {Mark[]} */ (Object.keys(MARKS));
 }
 
 function roles() {

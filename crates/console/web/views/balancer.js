@@ -1,24 +1,21 @@
-// The balancer: its orders, its current and past moves, and a preview of the next plan.
+// The balancer: its orders, and its current and past moves.
 
 import { changeButton } from "../changes/review.js";
 import { commandBox } from "../components/command.js";
-import { button } from "../components/form.js";
-import { card, empty, failure, loading, notice, pageHeader, stats } from "../components/layout.js";
+import { card, empty, notice, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
 import { topicLink } from "../components/topic.js";
 import { get } from "../lib/api.js";
-import { h, patch, text } from "../lib/dom.js";
-import { bytes, count, countOf, dateTime, sentence } from "../lib/format.js";
+import { text } from "../lib/dom.js";
+import { bytes, count, dateTime, sentence } from "../lib/format.js";
 
 /** @import { Column, TableSpec } from "../components/table.js" */
 /**
  * @typedef {{ topic: string, partition: number, from: number[], to: number[], purpose: string }} Move
- * @typedef {Move & { bytes: number }} PlannedMove
  * @typedef {Move & { copiedBytes: number }} CurrentMove
  * @typedef {Move & { endedMs: number, failure: string | null }} PastMove
  * @typedef {{ task: string, isComplete: boolean, problems: string[] }} Order
- * @typedef {{ id: number, replicas: number[], leaders: number[], bytes: number[] }} Broker
  */
 
 /**
@@ -32,65 +29,20 @@ import { bytes, count, countOf, dateTime, sentence } from "../lib/format.js";
  * @property {string} command
  */
 
-/**
- * @typedef {object} Plan
- * @property {Broker[]} brokers Each figure has its value before and after the moves.
- * @property {PlannedMove[]} moves The first moves.
- * @property {number} moveCount
- * @property {number} bytes
- * @property {string[]} shortfalls
- * @property {string} command
- */
-
-/** @type {TableSpec<Broker>} */
-const BROKERS = {
-  label: "Brokers before and after",
-  key: (row) => row.id,
-  columns: [
-    { label: "Broker", cell: (row) => row.id },
-    { label: "Replicas", numeric: true, cell: (row) => change(row.replicas, count) },
-    { label: "Leaders", numeric: true, cell: (row) => change(row.leaders, count) },
-    { label: "Data", numeric: true, cell: (row) => change(row.bytes, bytes) },
-  ],
-};
-
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
-  const preview = h("div", { class: "stack" });
-  const plan = () => {
-    patch(preview, loading());
-    get("/api/balancer/plan", new URLSearchParams(), page.signal).then(
-      (planned) => patch(preview, renderPlan(planned)),
-      (error) => page.signal.aborted || patch(preview, failure(error)),
-    );
-  };
   return [
     pageHeader({
       title: "Balancer",
       parent: { label: "Replica map", href: "/map" },
       actions: [
-        button("Preview a plan", plan),
         changeButton("Pause", () => ({ request: () => ({ kind: "pauseBalancer" }) })),
         changeButton("Resume", () => ({ request: () => ({ kind: "resumeBalancer" }) })),
       ],
     }),
-    preview,
     live(page, () => get("/api/balancer", page.params, page.signal), renderStatus),
   ];
 };
-
-/** @param {Plan} plan */
-function renderPlan({ brokers, moves, moveCount, bytes: size, shortfalls, command }) {
-  const aside = `${countOf(moveCount, "move")}, ${bytes(size)} to copy`;
-  /** @type {Column<PlannedMove>[]} */
-  const columns = [{ label: "Copies", numeric: true, cell: (row) => bytes(row.bytes) }];
-  return [
-    card({ title: "Plan", aside }, table(BROKERS, brokers)),
-    shortfalls.map((shortfall) => notice("info", text(shortfall))),
-    moveCount > 0 && [movesCard("Planned moves", moves, columns), commandBox(command)],
-    moveCount > moves.length && h("p", null, `And ${count(moveCount - moves.length)} more.`),
-  ];
-}
 
 /** @param {Status} status */
 function renderStatus({ state, pendingCount, pendingBytes, orders, current, past, command }) {
@@ -109,7 +61,10 @@ function renderStatus({ state, pendingCount, pendingBytes, orders, current, past
       { label: "Left to copy", value: bytes(pendingBytes) },
     ]),
     shown.map(({ task, problems }) =>
-      notice(problems.length > 0 ? "warning" : "info", text([`Order: ${task}.`, ...problems].join(" "))),
+      notice(
+        problems.length > 0 ? "warning" : "info",
+        text([`Order: ${task}.`, ...problems].join(" ")),
+      ),
     ),
     current.length > 0 && movesCard("Current moves", current, ofCurrent),
     movesCard("Past moves", past, ofPast),
@@ -139,12 +94,4 @@ function movesCard(title, moves, further) {
     ],
   };
   return card({ title }, table(spec, moves));
-}
-
-/**
- * @param {number[]} values
- * @param {(value: number) => string} format
- */
-function change(values, format) {
-  return [...new Set(values.map((value) => format(value)))].join(" → ");
 }

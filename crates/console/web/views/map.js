@@ -1,4 +1,4 @@
-// The live replica map, with the timeline beside it.
+// The live replica map, with the timeline beside it, and the preview of the balancer's plan on it.
 
 import { electLeadersButton, moveReplicasButton } from "../changes/replicas.js";
 import { createTopicButton } from "../changes/topics.js";
@@ -6,6 +6,7 @@ import { brokersUp } from "../components/broker.js";
 import { commandBox } from "../components/command.js";
 import { card, empty, notice, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
+import { planCard, previewButton, previewChanges, shownPlan } from "../components/plan.js";
 import { replicaGrid } from "../components/replica-grid.js";
 import { legend } from "../components/replica.js";
 import { filterBox, noMatches, pager } from "../components/table.js";
@@ -37,6 +38,7 @@ export default (page) => {
           title: "Replica map",
           actions: [
             filterBox(page, "Filter topics"),
+            previewButton(),
             h("a", { class: "button", href: "/map/balancer" }, "Balancer"),
             moveReplicasButton(),
             electLeadersButton(),
@@ -45,9 +47,9 @@ export default (page) => {
       : pageHeader({
           title: text(topic),
           parent: { label: "Replica map", href: "/map" },
-          actions: [moveReplicasButton({ topic }), electLeadersButton(topic)],
+          actions: [previewButton(), moveReplicasButton({ topic }), electLeadersButton(topic)],
         }),
-    live(page, load, (map) => render(page, map)),
+    live(page, load, (map) => render(page, map), previewChanges),
   ];
 };
 
@@ -60,14 +62,19 @@ function render(page, map) {
   const advice = "Create a topic, and its replicas appear here.";
   const none = noMatches(page) || empty("No topics", advice, createTopicButton());
   const style = { "--nodes": cluster.nodes.length };
+  const plan = shownPlan();
   const grid = card(
-    { title: cluster.isStale ? "Last known replicas" : "Replicas", aside: legend() },
-    replicaGrid(page, cluster, rows),
+    {
+      title: cluster.isStale ? "Last known replicas" : "Replicas",
+      aside: legend(plan !== undefined && plan.moveCount > 0),
+    },
+    replicaGrid(page, cluster, rows, plan),
     rows.length === 0 && none,
     map.total > map.limit && pager(page, map),
   );
   return [
     !cluster.isStale && [cluster.isQuorumLost && quorumNotice(), figures(cluster)],
+    planCard(),
     h("div", { class: cluster.isStale ? "map stale" : "map", style }, grid, timelineCard(cluster)),
     command && commandBox(command),
   ];
