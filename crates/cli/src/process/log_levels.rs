@@ -38,6 +38,8 @@ struct State {
     own: BTreeMap<String, LogLevel>,
     /// Parts that have something to log.
     seen: BTreeSet<Cow<'static, str>>,
+    /// Whether the root level `info` shows only the warnings of the client library.
+    is_client_quiet: bool,
 }
 
 /// Lets through what the levels say.
@@ -66,8 +68,16 @@ impl LogLevels {
                 root: targets.default_level().map_or(LogLevel::Off, level_of),
                 own: own.collect_map(),
                 seen: BTreeSet::new(),
+                is_client_quiet: false,
             }),
         }
+    }
+
+    /// Hides the routine lines of the client library. In a node, only the balancer uses that
+    /// library, and an operator would mistake its seeks and rebalances for those of applications.
+    pub(crate) fn quiet_client(&self) {
+        self.change(|state| state.is_client_quiet = true);
+        callsite::rebuild_interest_cache();
     }
 
     fn state(&self) -> RwLockReadGuard<'_, State> {
@@ -132,6 +142,9 @@ impl State {
         match self.root {
             // The library logs each retry of each request. Its callers log the outage once.
             LogLevel::Info if part.starts_with("object_store::") => LogLevel::Warn,
+            LogLevel::Info if self.is_client_quiet && part.starts_with("klamm_client::") => {
+                LogLevel::Warn
+            }
             root => root,
         }
     }
@@ -214,6 +227,20 @@ mod tests {
         assert_eq!(of("broker::node::start"), LogLevel::Debug);
         assert_eq!(of("broker::nodes"), LogLevel::Info);
         assert_eq!(of("brokers"), LogLevel::Warn);
+    }
+
+    #[test]
+    fn a_quiet_client_logs_only_warnings_unless_more_is_requested() {
+        let part = "klamm_client::group::session";
+        let quiet = |text: &str| {
+            let levels = levels(text);
+            levels.quiet_client();
+            levels.state().level_of(part)
+        };
+        assert_eq!(levels("info").state().level_of(part), LogLevel::Info);
+        assert_eq!(quiet("info"), LogLevel::Warn);
+        assert_eq!(quiet("info,klamm_client=info"), LogLevel::Info);
+        assert_eq!(quiet("debug"), LogLevel::Debug);
     }
 
     #[test]
