@@ -9,7 +9,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
-use balance::{BrokerState, Cause, Partition, Plan};
+use balance::{Broker, BrokerState, Cause, Partition, Plan};
 use client::CoordinatorKind;
 use client::admin::{ConfigOp, ConfigResource, ConfigSource};
 use inspection::balancer::{GROUP, Limits, Order, OrderKey, Store, Survey, Task};
@@ -469,6 +469,7 @@ fn check_vote(quorum: &Quorum, id: i32) -> Result<Option<String>> {
 
 /// Refuses a plan that cannot empty the broker, or that makes a partition span fewer racks.
 fn check_plan(plan: &Plan, survey: &Survey, allows_fewer_racks: bool) -> Result<()> {
+    let maintenance = maintenance_advice(&survey.cluster.brokers);
     // A partition that is being reassigned can move later.
     if let Some(shortfall) = plan.shortfalls.iter().find(|it| it.cause != Cause::Held) {
         let advice = match shortfall.cause {
@@ -480,7 +481,7 @@ fn check_plan(plan: &Plan, survey: &Survey, allows_fewer_racks: bool) -> Result<
             Cause::NoLeader => "Start a broker that has these partitions, or delete their topics.",
             _ => "Decommission or uncordon the other broker first.",
         };
-        bail!("{shortfall} {advice}");
+        bail!("{shortfall} {advice}{maintenance}");
     }
     let rack_count = |ids: &[i32]| {
         ids.iter().filter_map(|id| Some(&survey.cluster.broker(*id)?.rack)).collect_set().len()
@@ -492,13 +493,25 @@ fn check_plan(plan: &Plan, survey: &Survey, allows_fewer_racks: bool) -> Result<
     match crowded.next().filter(|_| !allows_fewer_racks) {
         Some(first) => bail!(
             "{}, such as {}-{}, would span fewer racks. Add a broker to the same rack, or pass \
-             --allow-fewer-racks.",
+             --allow-fewer-racks.{maintenance}",
             count_of(crowded.count() + 1, "partition"),
             first.topic,
             first.partition
         ),
         None => Ok(()),
     }
+}
+
+/// Returns a sentence, with a leading space, for each broker that is in maintenance.
+fn maintenance_advice(brokers: &[Broker]) -> String {
+    let advice = |broker: &Broker| {
+        format!(
+            " Broker {id} takes no replicas until you end its maintenance with `klamm cluster \
+             maintenance --id {id} --end`.",
+            id = broker.id
+        )
+    };
+    brokers.iter().filter(|it| it.state == BrokerState::Maintenance).map(advice).collect()
 }
 
 #[cfg(test)]
@@ -518,6 +531,14 @@ mod tests {
         let voters = (1..).zip(silences_ms).map(voter).collect();
         let quorum = Quorum { leader_id: 2, leader_epoch: 1, voters, observers: Vec::new() };
         check_vote(&quorum, 1).err().map(|error| error.to_string())
+    }
+
+    #[test]
+    fn a_refusal_names_only_the_brokers_in_maintenance() {
+        let broker = |id, state| Broker { id, state, ..Broker::default() };
+        let brokers = [broker(1, BrokerState::Live), broker(2, BrokerState::Maintenance)];
+        assert_eq!(maintenance_advice(&brokers[..1]), "");
+        assert!(maintenance_advice(&brokers).starts_with(" Broker 2 takes no replicas until"));
     }
 
     #[test]
