@@ -73,7 +73,7 @@ class Nodes(Launcher):
             problems = [
                 finding["message"]
                 for finding in report["findings"]
-                if finding["check"] not in ("leader-imbalance", "log-dir-nearly-full")
+                if finding["check"] not in ("leader-imbalance", "log-dir-cordoned", "log-dir-nearly-full")
             ]
             if problems:
                 raise NotYet(" ".join(problems))

@@ -159,6 +159,8 @@ checks! {
         "Partitions are being reassigned. The finding shows the bytes that have been copied.";
     UNBALANCED = "unbalanced", [Info], "docs/operate/balancing.md",
         "The balancer recommends moves that its mode does not allow it to make.";
+    LOG_DIR_CORDONED = "log-dir-cordoned", [Info], "docs/operate/balancing.md",
+        "A log directory gets no new replicas, because `cordoned.log.dirs` names it.";
     LEADER_IMBALANCE = "leader-imbalance", [Info], "docs/operate/replication.md",
         "All replicas of a partition are in sync, but its preferred leader does not lead it.";
     NOT_CHECKED = "not-checked", [Info], "docs/operate/health.md",

@@ -324,6 +324,14 @@ impl Findings<'_> {
             self.add(health_checks::LOG_DIR_OFFLINE, message, next_step).nodes = vec![id];
             return;
         }
+        if directory.is_cordoned {
+            let message = format!("{subject} is cordoned, so it gets no new replicas.");
+            let next_step = "Unless the directory or its broker is being removed, take the \
+                             directory out of the broker's cordoned.log.dirs.";
+            let command = self.command("configs", &format!("--describe --broker {id}"));
+            let finding = self.add(health_checks::LOG_DIR_CORDONED, message, next_step);
+            (finding.command, finding.nodes) = (command, vec![id]);
+        }
         let (Some(total), Some(usable)) = (directory.total_bytes, directory.usable_bytes) else {
             return;
         };

@@ -17,6 +17,8 @@ use super::indexes_by_topic;
 pub struct LogDir {
     pub path: String,
     pub is_offline: bool,
+    /// Whether it gets no new replicas; false before Kafka 4.3.
+    pub is_cordoned: bool,
     /// The size of its file system; none before Kafka 3.3, or while it is offline.
     pub total_bytes: Option<u64>,
     pub usable_bytes: Option<u64>,
@@ -48,6 +50,7 @@ pub async fn describe(
         let mut directory = LogDir {
             path: result.log_dir.to_string(),
             is_offline: result.error_code != ErrorCode::NONE,
+            is_cordoned: result.is_cordoned,
             total_bytes: result.total_bytes.try_into().ok(),
             usable_bytes: result.usable_bytes.try_into().ok(),
             ..LogDir::default()

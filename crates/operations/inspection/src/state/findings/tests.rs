@@ -233,11 +233,12 @@ fn a_voter_may_lag_or_come_back_with_a_new_disk() {
 }
 
 #[test]
-fn log_directories_are_offline_full_or_nearly_full() {
+fn log_directories_are_offline_cordoned_full_or_nearly_full() {
     let with = |change: fn(&mut LogDir), expected: &[&str]| {
         check(|snapshot| change(&mut report(snapshot, 2).log_dirs.as_mut().unwrap()[0]), expected);
     };
     with(|directory| directory.is_offline = true, &["log-dir-offline"]);
+    with(|directory| directory.is_cordoned = true, &["log-dir-cordoned"]);
     with(|directory| directory.usable_bytes = Some(1 << 20), &["log-dir-full"]);
     with(|directory| directory.usable_bytes = Some(GIB), &["log-dir-nearly-full"]);
     with(|directory| directory.usable_bytes = Some(10 * GIB), &[]);
