@@ -126,4 +126,14 @@ mod tests {
             assert_eq!(error.kind(), kind, "{error}");
         }
     }
+
+    #[test]
+    fn exhausted_descriptors_are_not_a_full_disk() {
+        let is_disk_full = |errno: Errno| {
+            let source = io::Error::from_raw_os_error(errno.raw_os_error());
+            DiskError::from_system("open", Path::new("a"), source).is_disk_full()
+        };
+        assert_eq!([Errno::MFILE, Errno::NFILE].map(is_disk_full), [false, false]);
+        assert_eq!([Errno::NOSPC, Errno::DQUOT].map(is_disk_full), [true, true]);
+    }
 }
