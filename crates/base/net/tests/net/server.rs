@@ -345,6 +345,35 @@ async fn a_drain_lets_what_is_in_flight_finish_and_closes_the_rest() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_drain_lets_the_request_of_a_bulk_connection_finish() {
+    let transport = memory();
+    let node = start(&transport, config()).await;
+    let mut connection = transport.connect(&node.address).await.unwrap();
+    // The service ignores the padding, which makes the connection bulk after four requests.
+    let mut large = framed(0, "now");
+    large.resize(100_000, 0);
+    large[..4].copy_from_slice(&99_996_i32.to_be_bytes());
+    for _ in 0..5 {
+        connection.writer.write_all(&large).await.unwrap();
+        let size = connection.reader.read_u32().await.unwrap();
+        let mut response = vec![0; size as usize];
+        connection.reader.read_exact(&mut response).await.unwrap();
+    }
+    connection.writer.write_all(&framed(7, "later 400")).await.unwrap();
+    node.timers.sleep(Duration::from_millis(100)).await;
+    let begin = Instant::now();
+    let mut response = Vec::new();
+    let Node { server, .. } = node;
+    let draining = async {
+        server.drain(10 * SECOND).await;
+        begin.elapsed()
+    };
+    let (elapsed, _) = tokio::join!(draining, connection.reader.read_to_end(&mut response));
+    assert!((Duration::from_millis(250)..SECOND).contains(&elapsed), "{elapsed:?}");
+    assert_eq!(response[4..8], 7_i32.to_be_bytes());
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_drain_does_not_wait_for_longer_than_it_was_told() {
     let transport = memory();
     let node = start(&transport, config()).await;
