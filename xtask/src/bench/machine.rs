@@ -33,11 +33,12 @@ pub(super) fn date() -> Result<String> {
     first_line(Command::new("date").args(["-u", "+%F"]))
 }
 
-/// The commit of the tree, with `-dirty` if a tracked file outside `docs` has changed.
+/// The commit of the tree, with `-dirty` if a tracked file has changed. The README and `docs` do
+/// not count, because `--page` writes them.
 pub(super) fn commit(root: &Path) -> Result<String> {
     let git = |words: &[&str]| first_line(Command::new("git").current_dir(root).args(words));
     let commit = git(&["rev-parse", "--short=8", "HEAD"])?;
-    let change = git(&["diff", "--name-only", "HEAD", "--", ".", ":!docs"])?;
+    let change = git(&["diff", "--name-only", "HEAD", "--", ".", ":!docs", ":!README.md"])?;
     Ok(if change.is_empty() { commit } else { format!("{commit}-dirty") })
 }
 

@@ -6,7 +6,7 @@
 //! a server) and [`load`] (the client). [`results`] keeps the measurements, [`page`] and [`beside`]
 //! show them.
 //!
-//! Invariant: nothing is written to `docs` without `--page`, nor from a run that is too small.
+//! Invariant: no page is written without `--page`, nor from a run that is too small.
 
 mod acls;
 mod beside;

@@ -1,10 +1,11 @@
-//! The tables of the manual and of the terminal, generated from the results.
+//! The tables of the README, the manual and the terminal, and one plot, generated from the results.
 //!
 //! The text of the pages is written by hand. A line `<!-- generated: NAME -->` starts a block that
 //! is replaced up to `<!-- end -->`. `NAME` is a table of [`published`] or a name in [`block`].
 //!
 //! Invariant: the output depends only on the results and the pages, so a test can compare it.
 
+mod headline;
 mod published;
 pub(super) mod rows;
 
@@ -25,6 +26,7 @@ use super::statistics::Summary;
 use super::targets::TARGETS;
 
 const PAGES: &[&str] = &[
+    "README.md",
     "docs/performance/README.md",
     "docs/performance/broker.md",
     "docs/performance/cluster.md",
@@ -62,13 +64,14 @@ pub(super) fn text(results: &Results) -> Result<String> {
     Ok(text + &targets(results)?)
 }
 
-/// Path and new content of each page.
+/// Path and new content of each page, and of the plot.
 fn files(results: &Results, root: &Path) -> Result<Vec<(&'static str, String)>> {
     let file = |&path: &&'static str| {
         let page = fs::read_to_string(root.join(path)).with_context(|| format!("read {path}"))?;
         Ok((path, fill(&page, results).with_context(|| format!("update {path}"))?))
     };
-    PAGES.iter().map(file).collect()
+    let plot = headline::plot(results).map(|svg| (headline::PLOT, svg));
+    PAGES.iter().map(file).chain([plot]).collect()
 }
 
 /// Replaces the generated blocks of a page.
@@ -94,6 +97,7 @@ fn block(name: &str, results: &Results) -> Result<String> {
             let facts = results.facts().iter().map(|(name, value)| format!("- {name}: {value}\n"));
             Ok(facts.collect())
         }
+        "readme" => headline::table(results),
         "targets" => targets(results),
         _ => {
             let found = PUBLISHED.iter().find(|table| table.name == name);
