@@ -74,7 +74,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   bench --beside PROGRAM [--all] [the same options]
                            measure beside another build of klamm, or for streams of load-streams;
                            --all adds Apache Kafka and the null server
-  bench build [--only test|edit|install|minimal...] [COMMIT]...
+  bench build [--only test|edit|install|minimal...] [--page] [COMMIT]...
                            compare the times to build, test and install fresh clones
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
         [--replicas 1 | --cut | --network | --disks] [--secure] [--idle-partitions N]

@@ -105,9 +105,7 @@ fn measure_and_report(root: &Path, options: &Options) -> Result<()> {
         }
     };
     if options.writes_page {
-        results.write(&root.join(RESULTS))?;
-        // The file rounds the values, and the pages must match the file.
-        return page::write(&Results::read(&root.join(RESULTS))?, root);
+        return publish(root, &results);
     }
     let text = if options.beside.is_some() { page::targets } else { page::text };
     println!("\n{}", text(&results)?);
@@ -115,6 +113,13 @@ fn measure_and_report(root: &Path, options: &Options) -> Result<()> {
         println!("These figures are of --quick: fewer records and less time than the page says.");
     }
     Ok(())
+}
+
+/// Replaces the stored results, and updates the pages.
+fn publish(root: &Path, results: &Results) -> Result<()> {
+    results.write(&root.join(RESULTS))?;
+    // The file rounds the values, and the pages must match the file.
+    page::write(&Results::read(&root.join(RESULTS))?, root)
 }
 
 /// One kind of measurement that shares the start of a server with others of its kind.

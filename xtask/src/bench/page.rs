@@ -5,6 +5,7 @@
 //!
 //! Invariant: the output depends only on the results and the pages, so a test can compare it.
 
+mod build_times;
 mod headline;
 mod published;
 pub(super) mod rows;
@@ -92,12 +93,15 @@ fn fill(page: &str, results: &Results) -> Result<String> {
 
 fn block(name: &str, results: &Results) -> Result<String> {
     match name {
+        "build-times" => build_times::table(results),
         "client" => Ok(libraries(results)),
         "machine" => {
             let facts = results.facts().iter().map(|(name, value)| format!("- {name}: {value}\n"));
             Ok(facts.collect())
         }
-        "readme" => headline::table(results),
+        "readme" => {
+            Ok(format!("{}\n{}", headline::table(results)?, build_times::sentence(results)?))
+        }
         "targets" => targets(results),
         _ => {
             let found = PUBLISHED.iter().find(|table| table.name == name);

@@ -15,9 +15,10 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::Value;
 
-use super::machine;
+use super::results::Results;
+use super::{RESULTS, machine, publish};
 use checkout::Checkout;
-use table::{Column, INSTALL, MINIMAL_INSTALL};
+use table::{BUILD, BUILD_AND_TEST, Column, EDIT, INSTALL, MINIMAL_INSTALL};
 
 /// The handler that the row `edit` changes, and the command that follows the change.
 const HANDLER: &str = "crates/node/broker/src/api/18_api_versions.rs";
@@ -36,12 +37,15 @@ struct Row {
     measure: fn(&Checkout, &mut Column) -> Result<()>,
 }
 
-/// Measures the rows and commits that `arguments` name, and prints one table.
+/// Measures the rows and commits that `arguments` name, and prints one table. With `--page`, a run
+/// without failures also publishes the figures of the last commit.
 ///
 /// # Errors
 /// When an argument is invalid, or a build or a test fails.
 pub(super) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    let (rows, revisions) = parse(arguments)?;
+    let (page_options, arguments): (Vec<String>, Vec<String>) =
+        arguments.iter().cloned().partition(|word| word == "--page");
+    let (rows, revisions) = parse(&arguments)?;
     let commits = revisions.iter().map(|revision| checkout::commit_of(root, revision));
     let commits = commits.collect::<Result<Vec<String>>>()?;
     let facts = machine::facts(&std::env::temp_dir())?;
@@ -66,7 +70,14 @@ pub(super) fn run(root: &Path, arguments: &[String]) -> Result<()> {
         println!("{name}: {value}");
     }
     ensure!(failures.is_empty(), "measure builds:\n{}", failures.join("\n"));
-    Ok(())
+    if page_options.is_empty() {
+        return Ok(());
+    }
+    let mut measured = Results::new(machine::facts(root)?);
+    for measurement in table::measurements(&columns, &machine::date()?) {
+        measured.add(measurement);
+    }
+    publish(root, &Results::read(&root.join(RESULTS))?.replaced_by(measured))
 }
 
 /// Returns the chosen rows and the revisions. The names after `--only` end at the first word that
@@ -99,12 +110,12 @@ fn parse(arguments: &[String]) -> Result<(Vec<&'static Row>, Vec<&str>)> {
 /// Measures the README's commands. `cargo build --bin klamm` compiles the same code as `cargo run`.
 fn build_and_test(checkout: &Checkout, column: &mut Column) -> Result<()> {
     let build = checkout.time("build --bin klamm")?;
-    column.add_times("cargo build", build);
+    column.add_times(BUILD, build);
     let compile = checkout.time("test --no-run")?;
     column.add_times("then cargo test: compile", compile);
     let (run, outcome) = checkout.time_even_if_failing("test --no-fail-fast")?;
     column.add_times("then cargo test: run", run);
-    column.add_times("cargo build and cargo test", build + compile + run);
+    column.add_times(BUILD_AND_TEST, build + compile + run);
     outcome
 }
 
@@ -125,7 +136,7 @@ fn test_changed_handler(checkout: &Checkout, column: &mut Column) -> Result<()> 
     column.add_times("change a handler: compile", compile);
     let (run, outcome) = checkout.time_even_if_failing(HANDLER_TESTS)?;
     column.add_times("change a handler: run its crate's tests", run);
-    column.add_times("change a handler: both", compile + run);
+    column.add_times(EDIT, compile + run);
     outcome
 }
 
@@ -188,7 +199,7 @@ mod tests {
         assert_eq!(parsed("--only install test a1 main").unwrap(), "test install of a1 main");
         assert_eq!(parsed("a1 --only edit,minimal").unwrap(), "edit minimal of a1");
         assert!(parsed("--only a1").unwrap_err().ends_with("test, edit, install, minimal"));
-        assert_eq!(parsed("--page").unwrap_err(), "read arguments: `--page` is unknown");
+        assert_eq!(parsed("--fast").unwrap_err(), "read arguments: `--fast` is unknown");
     }
 
     #[test]

@@ -4,9 +4,27 @@
 //! has no minimal install, its full install is the reference, because a user had no other choice.
 
 use super::checkout::Times;
+use crate::bench::results::Measurement;
+use crate::bench::servers::Server;
 
+pub(super) const BUILD: &str = "cargo build";
+pub(super) const BUILD_AND_TEST: &str = "cargo build and cargo test";
+pub(super) const EDIT: &str = "change a handler: both";
 pub(super) const INSTALL: &str = "cargo install";
 pub(super) const MINIMAL_INSTALL: &str = "cargo install --no-default-features";
+
+/// The figures that `--page` stores, each with its scenario and its measure in the results.
+const STORED: &[(Label, &str, &str)] = &[
+    ((BUILD, "wall, s"), "build-debug", "wall_s"),
+    ((BUILD_AND_TEST, "CPU, s"), "build-test", "cpu_s"),
+    ((EDIT, "wall, s"), "build-edit", "wall_s"),
+    ((INSTALL, "CPU, s"), "build-install", "cpu_s"),
+    ((INSTALL, "wall, s"), "build-install", "wall_s"),
+    ((INSTALL, "longest chain, s"), "build-install", "chain_s"),
+    ((INSTALL, "binary, MB"), "build-install", "binary_mb"),
+    ((MINIMAL_INSTALL, "CPU, s"), "build-minimal", "cpu_s"),
+    ((MINIMAL_INSTALL, "wall, s"), "build-minimal", "wall_s"),
+];
 
 /// The results of one commit.
 pub(super) struct Column {
@@ -63,6 +81,30 @@ pub(super) fn text(columns: &[Column]) -> String {
     text
 }
 
+/// Returns the last commit's figures to store. If there are several commits, each figure also has a
+/// measure with the suffix `_percent`, which compares it with the first commit.
+pub(super) fn measurements(columns: &[Column], date: &str) -> Vec<Measurement> {
+    let Some((last, earlier)) = columns.split_last() else { return Vec::new() };
+    let mut all = Vec::new();
+    for &(label, scenario, name) in STORED {
+        let Some(value) = last.value(label) else { continue };
+        let measurement = |measure: String, value: f64| Measurement {
+            scenario: scenario.to_owned(),
+            date: date.to_owned(),
+            commit: last.commit.clone(),
+            server: Server::Klamm.name().to_owned(),
+            round: 1,
+            measure,
+            value,
+        };
+        all.push(measurement(name.to_owned(), value));
+        let full = if label.0 == MINIMAL_INSTALL { (INSTALL, label.1) } else { label };
+        let reference = earlier.first().and_then(|it| it.value(label).or_else(|| it.value(full)));
+        all.extend(reference.map(|it| measurement(format!("{name}_percent"), 100.0 * value / it)));
+    }
+    all
+}
+
 fn cell(columns: &[Column], index: usize, label: Label) -> String {
     let Some(value) = columns[index].value(label) else { return "-".to_owned() };
     let full_install = columns[0].value((INSTALL, label.1)).filter(|_| label.0 == MINIMAL_INSTALL);
@@ -78,6 +120,20 @@ fn cell(columns: &[Column], index: usize, label: Label) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_last_commit_is_stored_with_its_percentage_of_the_first() {
+        let (mut old, mut new) = (Column::new("old"), Column::new("new"));
+        old.add(INSTALL, "CPU, s", 200.0);
+        new.add(MINIMAL_INSTALL, "CPU, s", 80.0);
+        let stored = |columns: &[Column]| {
+            let line = |it: Measurement| format!("{} {} {}", it.scenario, it.measure, it.value);
+            Vec::from_iter(measurements(columns, "2026-01-31").into_iter().map(line))
+        };
+        let columns = [old, new];
+        assert_eq!(stored(&columns), ["build-minimal cpu_s 80", "build-minimal cpu_s_percent 40"]);
+        assert_eq!(stored(&columns[1..]), ["build-minimal cpu_s 80"]);
+    }
 
     #[test]
     fn later_commits_have_their_ratio_to_the_first() {
