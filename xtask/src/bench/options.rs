@@ -277,6 +277,7 @@ impl Options {
                 | Chosen::Growth
                 | Chosen::Neighbors
                 | Chosen::Rates
+                | Chosen::Scale
                 | Chosen::Schemas
                 | Chosen::Streams
                 | Chosen::Tiered
@@ -286,13 +287,17 @@ impl Options {
         ensure!(
             self.only.is_none() || has_choice,
             "read --only: it is for acls, balance, cluster, connect, console, failover, groups, \
-             growth, neighbors, rates, schemas, streams, tiered, txn and zookeeper"
+             growth, neighbors, rates, schemas, streams, tiered, txn, zookeeper and --scale"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
             let has_rounds = self.rounds >= PAGE_ROUNDS_MIN
                 && !(1..PAGE_ROUNDS_MIN).contains(&self.kafka_rounds);
-            ensure!(has_rounds, "write page: each server needs {PAGE_ROUNDS_MIN} rounds or more");
+            // One round of `failover` already repeats each fault at least three times.
+            ensure!(
+                has_rounds || self.chosen == Chosen::Failover,
+                "write page: each server needs {PAGE_ROUNDS_MIN} rounds or more"
+            );
             ensure!(
                 self.program.is_none() || self.commit.is_some(),
                 "write page: --program needs --commit"
@@ -399,6 +404,7 @@ mod tests {
         {
             assert!(is_accepted(line), "{line}");
         }
+        assert!(is_accepted("failover --rounds 1") && is_accepted("--scale --only partitions"));
         for line in ["--rounds 2", "--kafka-rounds 2", "--program a", "--program a --commit main"] {
             assert!(!is_accepted(line), "{line}");
         }
