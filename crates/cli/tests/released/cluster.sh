@@ -27,7 +27,7 @@ count() { # ISOLATION-LEVEL
 has_open_records() { (($(count read_uncommitted) > 5)); }
 
 # 0.2.0 has neither SASL nor ACLs.
-is_secured() { "$program" acls --help >/dev/null 2>&1; }
+is_secured() { [[ $("$program" --help) == *'  acls '* ]]; }
 
 enter cluster
 users_protocol=PLAINTEXT

@@ -1,4 +1,4 @@
-//! The offsets of file sources and sinks, whose input has grown since their workers stopped.
+//! The offsets of file sources and sinks, whose input has changed since their workers stopped.
 
 use super::unpack_all;
 use crate::node::process::{TIMEOUT, eventually};
@@ -30,5 +30,22 @@ fn workers_resume_without_repeating_or_skipping_a_line() {
             });
             assert_eq!(copied, copy.recorded, "{}: {mode}", copy.release);
         }
+    }
+}
+
+#[test]
+fn stamped_offsets_tell_a_recreated_topic_from_one_that_has_grown() {
+    for copy in unpack_all("stamps") {
+        let node = copy.start_node();
+        let _worker = copy.spawn(&format!(
+            "connect-standalone worker.properties kept.properties recreated.properties \
+             --override bootstrap.servers={}",
+            node.address
+        ));
+        let copied = eventually(|| {
+            let files = ["kept.out", "recreated.out"].map(|name| copy.directory.read(name));
+            files.iter().all(|file| file.ends_with(" late 8\n")).then(|| files.concat())
+        });
+        assert_eq!(copied, copy.recorded, "{}", copy.release);
     }
 }

@@ -2,6 +2,7 @@
 
 mod connect;
 mod nodes;
+mod schemas;
 mod streams;
 mod zookeeper;
 
@@ -20,7 +21,7 @@ struct Unpacked {
     recorded: String,
 }
 
-/// Copies of this set, from each release that has it.
+/// Copies of this set, from each release that has it. The folder's README lists those releases.
 fn unpack_all(set: &str) -> Vec<Unpacked> {
     let entries = fs::read_dir(folder()).unwrap().map(|entry| entry.unwrap().path());
     let archives = entries.map(|release| release.join(format!("{set}.tar.gz")));

@@ -26,8 +26,29 @@ fn a_cluster_keeps_its_replicas_transactions_credentials_and_acls() {
     unpack_all("cluster").iter().for_each(open_cluster);
 }
 
+#[test]
+fn share_groups_keep_their_start_offsets_and_delivery_counts() {
+    unpack_all("shares").iter().for_each(open_node);
+}
+
+#[test]
+fn remote_segments_keep_their_records_and_aborted_transactions() {
+    for copy in unpack_all("tier") {
+        let store = copy.directory.path("store");
+        let mut start = copy.directory.command("server start server.properties --override");
+        start.arg(format!("klamm.remote.storage.url=file://{}", store.display()));
+        check_node(&copy, Node::start_as(start));
+        let mut command = copy.directory.command("tier verify --url");
+        let sound = command.arg(format!("file://{}", store.display())).output().unwrap();
+        assert!(sound.status.success(), "{}: {sound:?}", copy.release);
+    }
+}
+
 fn open_node(copy: &Unpacked) {
-    let node = copy.start_node();
+    check_node(copy, copy.start_node());
+}
+
+fn check_node(copy: &Unpacked, node: Node) {
     expect_answers(copy, &copy.recorded.replace("SERVER", &node.address.to_string()));
     assert_eq!(node.stop().code(), Some(143));
     verify(copy, "server.properties");
@@ -63,7 +84,7 @@ fn open_cluster(copy: &Unpacked) {
 }
 
 /// Runs each recorded command, which must print the recorded objects in any order.
-fn expect_answers(copy: &Unpacked, recorded: &str) {
+pub(super) fn expect_answers(copy: &Unpacked, recorded: &str) {
     let release = &copy.release;
     for block in recorded.split("$ klamm ").skip(1) {
         let (command, lines) = block.split_once('\n').unwrap();

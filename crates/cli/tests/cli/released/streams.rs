@@ -1,4 +1,6 @@
 //! The state directory of a Streams application. Its changelog is empty, so nothing is restored.
+//!
+//! Release 0.4.0 has no such set. It kept the format of 0.3.0, whose set therefore covers both.
 
 use klamm_streams::{Bytes, Config, Streams};
 use tokio::time::timeout;
