@@ -21,6 +21,7 @@ mod compat_page;
 mod dist;
 mod docs;
 mod fuzz;
+mod latest_release;
 mod launcher;
 mod mutants;
 mod own_process;

@@ -5,14 +5,12 @@
 
 use std::fs;
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::process::Stdio;
 
 use anyhow::{Context, Result, ensure};
 
-use crate::workspace;
+use crate::{latest_release, workspace};
 
-/// The commit of 0.4.0.
-const RELEASE: &str = "253fd514";
 /// The public libraries. `klamm-client` re-exports `protocol`.
 const LIBRARIES: [&str; 5] =
     ["protocol", "klamm_client", "klamm_streams", "klamm_connect", "klamm_connect_api"];
@@ -23,7 +21,8 @@ const RUSTDOC_FLAGS: &str = "-Z unstable-options --output-format=json --cap-lint
 
 pub(super) fn check(root: &Path) -> Result<()> {
     let folder = workspace::empty_folder(root, "api")?;
-    let released = document(root, &export_release(root, &folder)?, &folder.join("released"))?;
+    let source = latest_release::export(root, &folder)?;
+    let released = document(root, &source, &folder.join("released"))?;
     let current = document(root, root, &folder.join("current"))?;
     for library in LIBRARIES {
         let file = format!("{library}.json");
@@ -49,15 +48,6 @@ fn is_accepted(report: &str, accepted: &[&str]) -> bool {
     let findings = Vec::from_iter(findings);
     let is_known = |finding: &&str| accepted.iter().any(|start| finding.starts_with(start));
     !findings.is_empty() && findings.iter().all(is_known)
-}
-
-fn export_release(root: &Path, folder: &Path) -> Result<PathBuf> {
-    let archive = folder.join("source.tar");
-    let mut git = Command::new("git");
-    git.args(["archive", "--prefix=source/", RELEASE, "--output"]).arg(&archive);
-    workspace::run(git.current_dir(root))?;
-    workspace::run(Command::new("tar").arg("-xf").arg(archive).current_dir(folder))?;
-    Ok(folder.join("source"))
 }
 
 /// Moves the JSON of the libraries in `tree` to `destination`, and returns that folder.

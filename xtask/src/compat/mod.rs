@@ -31,7 +31,7 @@ use anyhow::{Context, Result, ensure};
 use crate::bench::record_counts;
 use crate::launcher::RUN_KAFKA;
 use crate::stages::{self, Stage};
-use crate::{dist, rotation, workspace};
+use crate::{dist, latest_release, rotation, workspace};
 
 const SCENARIOS: &[Stage] = &[
     Stage { name: "golden", work: golden::compare },
@@ -167,6 +167,7 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "tiering-takeover", work: |root| run_python(root, "tiering", &["takeover"]) },
     Stage { name: "console-long", work: |root| run_python(root, "console", &["long"]) },
     Stage { name: "console-kafka", work: |root| run_python(root, "console", &["kafka"]) },
+    Stage { name: "upgrade", work: check_upgrade },
     Stage { name: "release-binary", work: check_release_binary },
 ];
 
@@ -234,6 +235,12 @@ fn check_release_binary(root: &Path) -> Result<()> {
     ensure!(symbols.is_empty(), "check the release binary: it is not stripped");
     tour::take_with(root, &program)?;
     workspace::run(python_check_of(&program, root, "console")?.arg("overview"))
+}
+
+/// Upgrades a busy cluster from the latest release to this tree, and rolls it back.
+fn check_upgrade(root: &Path) -> Result<()> {
+    let released = latest_release::program(root)?;
+    workspace::run(python_check(root, "upgrade")?.arg(released))
 }
 
 /// Runs `tests/compat/NAME/check` with these programs of the workspace and an empty folder.
