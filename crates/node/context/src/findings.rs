@@ -17,6 +17,9 @@ use serde_json::json;
 /// The broker key for which DescribeConfigs returns one entry per reported finding, with a JSON
 /// object as the entry's value.
 pub const KEY: &str = "klamm.findings";
+/// Like [`KEY`], but for the findings that only inform. They have a key of their own, because the
+/// tools of 0.4.0 take every value of [`KEY`] for a problem, and would stop a rolling upgrade.
+pub const NOTES_KEY: &str = "klamm.notes";
 /// The broker key for which DescribeConfigs returns [`TierUsage`] as a JSON object, if the broker
 /// has tiered storage.
 pub const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
@@ -98,7 +101,7 @@ impl Findings {
         use health_checks::{BALANCER_STALLED, DEAD_LETTERS_DROPPED, QUEUE_BLOCKED};
         let is_own = |finding: &&Finding| {
             ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED, BALANCER_STALLED].contains(&finding.check)
-                && Severity::of(finding.check) != Severity::Info
+                && finding.key() == KEY
         };
         lock(&self.raised).values().filter(is_own).count()
     }
@@ -108,10 +111,10 @@ impl Findings {
         lock(&self.raised).values().cloned().collect()
     }
 
-    /// Returns the values of [`KEY`]: one JSON object for each reported finding.
-    pub fn report(&self) -> Vec<String> {
+    /// Returns the values of [`KEY`] or [`NOTES_KEY`]: one JSON object for each reported finding.
+    pub fn report(&self, key: &str) -> Vec<String> {
         let mut by_check = BTreeMap::<_, Vec<Finding>>::new();
-        for finding in self.current() {
+        for finding in self.current().into_iter().filter(|finding| finding.key() == key) {
             by_check.entry((finding.check, finding.is_critical)).or_default().push(finding);
         }
         for findings in by_check.values_mut().filter(|it| it.len() > REPORTED_COUNT_MAX) {
@@ -124,13 +127,17 @@ impl Findings {
 }
 
 impl Finding {
+    fn key(&self) -> &'static str {
+        let is_note = !self.is_critical && Severity::of(self.check) == Severity::Info;
+        if is_note { NOTES_KEY } else { KEY }
+    }
+
     fn to_json(&self) -> String {
         let bounded = |text: &str| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned();
         let partitions: Vec<_> = self.partitions.iter().take(PARTITION_COUNT_MAX).collect();
         let object = json!({
             "check": self.check,
             "isCritical": self.is_critical,
-            "isInfo": Severity::of(self.check) == Severity::Info,
             "message": bounded(&self.message),
             "nextStep": bounded(&self.next_step),
             "partitions": partitions,
@@ -160,12 +167,25 @@ mod tests {
             partitions: vec![("t".repeat(249), i32::MAX); 1000],
         };
         let mut raised: Vec<_> = (0..25).map(|_| findings.raise(finding.clone())).collect();
-        let report = findings.report();
+        let report = findings.report(KEY);
         assert_eq!(report.len(), REPORTED_COUNT_MAX);
         assert!(report.iter().all(|value| i16::try_from(value.len()).is_ok()));
         assert!(report.last().unwrap().contains("5 more"));
         raised.truncate(1);
-        assert_eq!(findings.report().len(), 1);
+        assert_eq!(findings.report(KEY).len(), 1);
+    }
+
+    #[test]
+    fn a_note_is_not_among_the_findings_that_released_tools_read() {
+        let findings = Findings::default();
+        let _raised = findings.raise(Finding {
+            check: health_checks::UNBALANCED,
+            is_critical: false,
+            message: "The balancer recommends a move.".to_owned(),
+            next_step: String::new(),
+            partitions: Vec::new(),
+        });
+        assert_eq!([KEY, NOTES_KEY].map(|key| findings.report(key).len()), [0, 1]);
     }
 
     #[test]
@@ -174,6 +194,6 @@ mod tests {
         assert_eq!(findings.tier_usage_report(), None);
         findings.publish_tier_usage(TierUsage { remote_bytes: 7, ..TierUsage::default() });
         assert!(findings.tier_usage_report().unwrap().contains(r#""remoteBytes":7"#));
-        assert_eq!((findings.count(), findings.report().len()), (0, 0));
+        assert_eq!((findings.count(), findings.report(KEY).len()), (0, 0));
     }
 }

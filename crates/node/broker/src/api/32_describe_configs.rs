@@ -178,9 +178,10 @@ fn describe_broker(
             entries.extend(location.map(|(key, value)| report_entry(key, value)));
             let is_named =
                 |key: &str| asked.configuration_keys.iter().flatten().any(|it| it == key);
-            if is_named(findings::KEY) {
-                let values = node.environment.findings.report().into_iter();
-                entries.extend(values.map(|value| report_entry(findings::KEY, value)));
+            for key in [findings::KEY, findings::NOTES_KEY].into_iter().filter(|key| is_named(key))
+            {
+                let values = node.environment.findings.report(key).into_iter();
+                entries.extend(values.map(|value| report_entry(key, value)));
             }
             if is_named(findings::TIER_USAGE_KEY) {
                 let value = node.environment.findings.tier_usage_report();
