@@ -234,7 +234,7 @@ impl Cluster {
         self.brokers.iter_mut().find(|broker| broker.id == id)
     }
 
-    /// Returns the log directory of a replica and the space of its volume, if the directory is known.
+    /// Returns the log directory of a replica, if that is known, and the space of its volume.
     pub fn directory_of(&self, replica: &Replica) -> Option<(&Directory, Option<Space>)> {
         let broker = self.broker(replica.broker)?;
         let directory = broker.directories.get(replica.directory?)?;

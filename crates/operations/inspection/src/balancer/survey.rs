@@ -3,9 +3,9 @@
 //! Invariant: a broker that does not respond counts as down, and the sizes that only such a broker
 //! knows stay unknown.
 //!
-//! No standard request returns the replicas together with the reassignments, and a broker's metadata
-//! lags behind the controller. A partition whose move has just begun or ended can therefore have its
-//! old and its new replicas without a listed reassignment.
+//! No standard request returns the replicas together with the reassignments, and a broker's
+//! metadata lags behind the controller. A partition whose move has just begun or ended can
+//! therefore have its old and its new replicas without a listed reassignment.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
