@@ -26,15 +26,16 @@ pub(crate) fn apply_krb5_property(variables: &[(String, String)]) {
     }
 }
 
-/// Has all threads share as many heaps as there are processors; called before there are others.
+/// Makes all threads share one heap for every two processors. Must be called before there are other
+/// threads.
 ///
-/// By default glibc gives threads up to eight heaps for each processor, and the buffers of
-/// requests, up to a mebibyte each, stay in the one of the thread that had them. Disk operations
-/// come with threads of their own, so a node of two processors kept six times what it used.
+/// A heap keeps the freed buffers of large requests, and a connection moves between the threads of
+/// two runtimes, so each further heap keeps several more mebibytes. By default, glibc creates up to
+/// eight heaps for each processor. Two processors that share a heap need no more CPU time.
 #[cfg(target_env = "gnu")]
 pub(crate) fn share_heaps() {
     let processors = std::thread::available_parallelism().map_or(1, |count| count.get());
-    set_malloc_option(libc::M_ARENA_MAX, i32::try_from(processors).unwrap_or(i32::MAX));
+    set_malloc_option(libc::M_ARENA_MAX, i32::try_from(processors.div_ceil(2)).unwrap_or(i32::MAX));
     // A buffer that goes back to the system costs a fault for each page of the next request.
     set_malloc_option(libc::M_MMAP_THRESHOLD, 16 << 20);
     set_malloc_option(libc::M_TRIM_THRESHOLD, 16 << 20);
