@@ -90,7 +90,8 @@ export function topicChanges(plan, topic) {
   if (moves.length === 0) return undefined;
   const byPartition = Map.groupBy(moves, (move) => move.partition);
   const marks = [...byPartition.values()].flatMap(marksOf);
-  const total = { marks, note: `${countOf(byPartition.size, "partition")} would change` };
+  const atLeast = plan.moveCount > plan.moves.length ? "at least " : "";
+  const total = { marks, note: `${atLeast}${countOf(byPartition.size, "partition")} would change` };
   return {
     total: hasCounts(topic, plan.topics[topic.name]) ? total : OUTDATED,
     of(partition) {
