@@ -1,14 +1,17 @@
 //! The values of a record that its Connect schema cannot hold, such as an undeclared property or
-//! the microseconds of a time. They reach the sink in [`EXTRA_FIELD`].
+//! the microseconds of a time. They reach the sink in [`EXTRA_FIELD`]. An array or a scalar
+//! cannot have that field, so the whole record reaches the sink as JSON text.
 //!
 //! Invariant: a record without such values keeps its schema.
 
+use connect_api::Result;
 use connect_api::data::{
     EXTRA_FIELD, Field, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Type, Value,
 };
-use connect_api::{Result, drops};
-use schema::formats::Json;
+use schema::Opened;
+use schema::formats::{Json, Notation};
 
+use crate::converter::invalid;
 use crate::json_text::free_form;
 
 #[derive(Default)]
@@ -63,15 +66,19 @@ impl Extra {
 }
 
 impl ExtendedSchemas {
-    pub(crate) fn attach(&mut self, data: SchemaAndValue, extra: Extra) -> Result<SchemaAndValue> {
+    pub(crate) fn attach(
+        &mut self,
+        data: SchemaAndValue,
+        extra: Extra,
+        record: &Opened<'_>,
+    ) -> Result<SchemaAndValue> {
         if extra.values.is_empty() && !extra.needs_optional_fields {
             return Ok(data);
         }
         let Value::Struct(fields) = data.value else {
-            let pointer = extra.values.first().map_or("", |(pointer, _)| pointer);
-            let message = || format!("the record is no struct, so it loses {pointer:.100}");
-            drops::report("inexact-value", message);
-            return Ok(data);
+            let text =
+                record.schema().to_json(&record.payload, Notation::Plain).map_err(invalid)?;
+            return Ok(SchemaAndValue::new(free_form("any").build(), text));
         };
         let is_relaxed = extra.needs_optional_fields;
         let cache = if is_relaxed { &mut self.with_optional_fields } else { &mut self.plain };

@@ -1,7 +1,7 @@
 //! Schemas and records that other programs have written.
 
 use connect_api::ConfigMap;
-use connect_api::data::SchemaAndValue;
+use connect_api::data::{SchemaAndValue, Value};
 use schema::{Definition, Dynamic, Part, Registry};
 
 use super::URL;
@@ -31,7 +31,7 @@ fn convert<M: Mapping>(
     let (options, mut extra) = (Options::read(&config, M::FORMAT).unwrap(), Extra::default());
     let schema = M::connect_schema(options, &opened.definition()).unwrap();
     let data = M::read(options, schema, &opened, &mut extra).map_err(|it| it.to_string())?;
-    let data = ExtendedSchemas::default().attach(data, extra).unwrap();
+    let data = ExtendedSchemas::default().attach(data, extra, &opened).unwrap();
     data.value.as_struct().into_iter().for_each(|fields| fields.validate().unwrap());
     Ok(data)
 }
@@ -163,4 +163,18 @@ fn protobuf_loses_no_value() {
     let nested = read(r#"{"any":{"a":[true]},"next":{"n":"1"}}"#);
     assert_eq!(nested, r#"Struct{any={"a":[true]},next={"n":"1"}}"#);
     assert_eq!(read(r#"{"[more]":7}"#), r#"Struct{_klamm_extra={"/[more]":7}}"#);
+}
+
+#[test]
+fn a_record_that_cannot_have_the_extra_field_arrives_as_text_instead_of_rounded() {
+    check_json(
+        "{'type':'array','items':{'type':'number'}} | [0.5] | [0.5];
+         {'type':'array','items':{'type':'number'}} | [0.12345678901234567891] | [0.12345678901234567891];
+         {'type':'array','items':{'properties':{}}} | [{'a':1}] | [{'a':1}]",
+    );
+    let text = "syntax = 'proto3'; package google.type;
+        message TimeOfDay { int32 hours = 1; int32 nanos = 4; }";
+    let value = |json| convert::<ProtobufMapping>(&[], (text, json), None).unwrap().value;
+    assert_eq!(value(r#"{"hours":1,"nanos":2000000}"#), Value::Date(3_600_002));
+    assert_eq!(value(r#"{"hours":1,"nanos":2}"#), r#"{"hours":1,"nanos":2}"#.into());
 }
