@@ -24,6 +24,11 @@ use super::logger_names;
 
 /// Parts that can be named before they have logged anything.
 const CRATES: [&str; 2] = ["broker", "klamm"];
+/// The library for object stores logs each retry of each request. Its callers log an outage once.
+const QUIET_PARTS: &[&str] = &["object_store::"];
+/// In a node, only the balancer uses the client library, and an operator would mistake the
+/// balancer's seeks and rebalances for those of applications.
+const QUIET_PARTS_OF_NODE: &[&str] = &[QUIET_PARTS[0], "klamm_client::"];
 
 /// The levels of a process.
 #[derive(Debug)]
@@ -38,8 +43,8 @@ struct State {
     own: BTreeMap<String, LogLevel>,
     /// Parts that have something to log.
     seen: BTreeSet<Cow<'static, str>>,
-    /// Whether the root level `info` shows only the warnings of the client library.
-    is_client_quiet: bool,
+    /// The prefixes of the parts of which the root level `info` shows only warnings and errors.
+    quiet: &'static [&'static str],
 }
 
 /// Lets through what the levels say.
@@ -51,8 +56,27 @@ struct ByLevel(Arc<LogLevels>);
 /// # Errors
 /// When `KLAMM_LOG` is not a list of levels, or there is a log already.
 pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
+    install_with(variables, is_json, QUIET_PARTS)
+}
+
+/// As [`install`], for the process of a node.
+///
+/// # Errors
+/// As [`install`].
+pub(crate) fn install_for_node(
+    variables: &[(String, String)],
+    is_json: bool,
+) -> Result<Arc<LogLevels>> {
+    install_with(variables, is_json, QUIET_PARTS_OF_NODE)
+}
+
+fn install_with(
+    variables: &[(String, String)],
+    is_json: bool,
+    quiet: &'static [&'static str],
+) -> Result<Arc<LogLevels>> {
     let targets = logging::targets(tools::system::variable(variables, logging::VARIABLE))?;
-    let levels = Arc::new(LogLevels::new(&targets));
+    let levels = Arc::new(LogLevels::new(&targets, quiet));
     let filter = ByLevel(Arc::clone(&levels));
     logging::install_with_names(filter, is_json, Some(AUDIT_LOGGER), logger_names::of_target)?;
     Ok(levels)
@@ -60,7 +84,7 @@ pub(crate) fn install(variables: &[(String, String)], is_json: bool) -> Result<A
 
 impl LogLevels {
     /// The levels that a node begins with.
-    fn new(targets: &Targets) -> Self {
+    fn new(targets: &Targets, quiet: &'static [&'static str]) -> Self {
         let own = targets.iter();
         let own = own.map(|(name, level)| (name.to_owned(), level_of(level)));
         Self {
@@ -68,16 +92,9 @@ impl LogLevels {
                 root: targets.default_level().map_or(LogLevel::Off, level_of),
                 own: own.collect_map(),
                 seen: BTreeSet::new(),
-                is_client_quiet: false,
+                quiet,
             }),
         }
-    }
-
-    /// Hides the routine lines of the client library. In a node, only the balancer uses that
-    /// library, and an operator would mistake its seeks and rebalances for those of applications.
-    pub(crate) fn quiet_client(&self) {
-        self.change(|state| state.is_client_quiet = true);
-        callsite::rebuild_interest_cache();
     }
 
     fn state(&self) -> RwLockReadGuard<'_, State> {
@@ -140,11 +157,7 @@ impl State {
             around = name.rsplit_once("::").map(|(around, _)| around);
         }
         match self.root {
-            // The library logs each retry of each request. Its callers log the outage once.
-            LogLevel::Info if part.starts_with("object_store::") => LogLevel::Warn,
-            LogLevel::Info if self.is_client_quiet && part.starts_with("klamm_client::") => {
-                LogLevel::Warn
-            }
+            LogLevel::Info if self.quiet.iter().any(|it| part.starts_with(it)) => LogLevel::Warn,
             root => root,
         }
     }
@@ -217,7 +230,7 @@ mod tests {
     }
 
     fn levels(text: &str) -> LogLevels {
-        LogLevels::new(&text.parse().unwrap())
+        LogLevels::new(&text.parse().unwrap(), QUIET_PARTS)
     }
 
     #[test]
@@ -233,9 +246,7 @@ mod tests {
     fn a_quiet_client_logs_only_warnings_unless_more_is_requested() {
         let part = "klamm_client::group::session";
         let quiet = |text: &str| {
-            let levels = levels(text);
-            levels.quiet_client();
-            levels.state().level_of(part)
+            LogLevels::new(&text.parse().unwrap(), QUIET_PARTS_OF_NODE).state().level_of(part)
         };
         assert_eq!(levels("info").state().level_of(part), LogLevel::Info);
         assert_eq!(quiet("info"), LogLevel::Warn);

@@ -60,8 +60,7 @@ impl Process {
     /// # Errors
     /// When `KLAMM_LOG` is not as it should be, or the operating system refuses threads.
     pub(crate) fn begin(variables: &[(String, String)], is_log_json: bool) -> Result<Self> {
-        let log_levels = log_levels::install(variables, is_log_json)?;
-        log_levels.quiet_client();
+        let log_levels = log_levels::install_for_node(variables, is_log_json)?;
         c_library::share_heaps();
         let descriptors_max = descriptors::raise_limit();
         descriptors::reserve_table(descriptors_max);
