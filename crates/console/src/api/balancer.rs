@@ -47,15 +47,14 @@ pub(super) async fn plan(caller: Caller) -> Result<Json<Value>> {
     survey.apply_orders(&state.orders);
     let task = Task::Balance { only_leaders: false, excluded_topics: [].into(), sample_seconds: 0 };
     let order = Order::new(admin.cluster(), task, Limits::default());
-    let mut topics = BTreeMap::new();
-    for topic in &survey.cluster.topics {
-        topics.insert(topic.name.to_string(), replica_counts(topic));
-    }
     // Planning a large cluster takes seconds.
-    let planning = tokio::task::spawn_blocking(move || survey.plan(OrderKey::Cluster, &order));
-    let plan = planning.await.map_err(|error| ApiError::conflict(error.to_string()))?;
+    let planning =
+        tokio::task::spawn_blocking(move || (survey.plan(OrderKey::Cluster, &order), survey));
+    let (plan, survey) = planning.await.map_err(|error| ApiError::conflict(error.to_string()))?;
     let moves = &plan.moves[..plan.moves.len().min(MOVE_COUNT_MAX)];
-    topics.retain(|name, _| moves.iter().any(|planned| &*planned.topic == name.as_str()));
+    let moved =
+        survey.cluster.topics.iter().filter(|topic| moves.iter().any(|it| it.topic == topic.name));
+    let topics = BTreeMap::from_iter(moved.map(|topic| (&*topic.name, replica_counts(topic))));
     let broker = |(id, before): (&i32, &balance::Usage)| {
         let both = [*before, plan.after.get(id).copied().unwrap_or_default()];
         json!({

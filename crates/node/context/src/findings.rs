@@ -113,16 +113,23 @@ impl Findings {
 
     /// Returns the values of [`KEY`] or [`NOTES_KEY`]: one JSON object for each reported finding.
     pub fn report(&self, key: &str) -> Vec<String> {
-        let mut by_check = BTreeMap::<_, Vec<Finding>>::new();
-        for finding in self.current().into_iter().filter(|finding| finding.key() == key) {
+        let raised = lock(&self.raised);
+        let mut by_check = BTreeMap::<_, Vec<&Finding>>::new();
+        for finding in raised.values().filter(|finding| finding.key() == key) {
             by_check.entry((finding.check, finding.is_critical)).or_default().push(finding);
         }
-        for findings in by_check.values_mut().filter(|it| it.len() > REPORTED_COUNT_MAX) {
-            let omitted = findings.split_off(REPORTED_COUNT_MAX).len();
-            let last = &mut findings[REPORTED_COUNT_MAX - 1];
-            last.message = format!("{} The broker's log has {omitted} more.", last.message);
+        let mut report = Vec::new();
+        for findings in by_check.values() {
+            let omitted = findings.len().saturating_sub(REPORTED_COUNT_MAX);
+            for (index, finding) in findings.iter().take(REPORTED_COUNT_MAX).enumerate() {
+                let mut finding = Finding::clone(finding);
+                if omitted > 0 && index + 1 == REPORTED_COUNT_MAX {
+                    finding.message += &format!(" The broker's log has {omitted} more.");
+                }
+                report.push(finding.to_json());
+            }
         }
-        by_check.values().flatten().map(Finding::to_json).collect()
+        report
     }
 }
 

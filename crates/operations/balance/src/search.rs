@@ -21,8 +21,8 @@ const WORTHS: [f64; 7] = [8.0, 4.0, 2.0, 1.0, 0.5, 0.25, WORTH_MIN];
 const SWAP_BUDGET: usize = 1 << 19;
 /// The most tokens of a node that are considered for swaps with one other node.
 const SAMPLE_COUNT_MAX: usize = 48;
-/// The maximum number of candidate moves that one call of `take_back` evaluates. In a cluster that
-/// exceeds this limit, a single move is too small a part of the plan to justify the search.
+/// The maximum number of candidates that are evaluated as replacements of planned moves. In a
+/// cluster with more candidates, one move is too small a part of the plan to justify the search.
 const REPLACEMENT_BUDGET: usize = 1 << 19;
 /// A gain that is closer to zero is a rounding error.
 const ROUNDING: f64 = 1e-12;

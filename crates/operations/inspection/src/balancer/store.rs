@@ -22,7 +22,7 @@ use tokio::time::timeout;
 
 use super::automatic::Ledger;
 use super::throttle::Throttles;
-use super::{Order, OrderKey, Orders, Step, TOPIC};
+use super::{Order, OrderKey, Orders, Step, TOPIC, Task};
 use crate::TOOL_TIMEOUT;
 
 const VERSION: u64 = 1;
@@ -157,6 +157,14 @@ impl State {
     /// Returns the last order of the automatic balancer, which may be complete.
     pub fn automatic(&self) -> Option<&Order> {
         self.orders.get(&OrderKey::Automatic)
+    }
+
+    /// Returns the steps of [`Self::automatic`].
+    pub(super) fn automatic_steps(&self) -> &[Step] {
+        match self.automatic().map(|order| &order.task) {
+            Some(Task::Steps(steps)) => steps,
+            _ => &[],
+        }
     }
 
     /// Returns the orders that are not complete.

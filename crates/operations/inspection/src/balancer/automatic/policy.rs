@@ -18,7 +18,7 @@ use terminal::measures::{bytes, count_of, id_list};
 
 use super::ledger::{DAY_MS, Ledger, Mover};
 use super::own_partitions::OwnPartitions;
-use super::situation::{Situation, automatic_steps};
+use super::situation::Situation;
 use super::{BASE_TIME_MAX, Mode, Settings};
 use crate::balancer::{State, Step, Survey};
 
@@ -82,16 +82,16 @@ impl Policy {
     ) -> Verdict {
         let may_act = self.ledger.advance(&survey, millis(elapsed));
         survey.apply_orders(&state.orders);
-        survey.recognize(automatic_steps(state).iter().chain(&state.progress.steps));
+        survey.recognize(state.automatic_steps().iter().chain(&state.progress.steps));
         let mut situation = Situation { survey, state, settings };
         self.note_moves(&situation);
         let is_calm = situation.is_calm();
         mutant!(balancer_optimizes_while_replicas_lag: is_calm = true);
         self.calm_since_ms = self.since(self.calm_since_ms, is_calm);
-        OwnPartitions::of(&situation.survey)
-            .mark_unwritable_replicas(&mut situation.survey.cluster);
+        let own = OwnPartitions::of(&situation.survey);
+        own.mark_unwritable_replicas(&mut situation.survey.cluster);
         situation.mark_brokers(&self.ledger, &self.avoided.keys().copied().collect_set());
-        situation.hold_partitions(&self.ledger);
+        situation.hold_partitions(&self.ledger, &own);
         let (listed, acts) = (situation.open_steps(), settings.mode >= Mode::Heal);
         let is_wanted = |step: &&Step| {
             let is_useful = if step.is_healing() {
@@ -172,7 +172,7 @@ impl Policy {
     /// Holds the partitions whose replicas have changed since the last survey.
     fn note_moves(&mut self, situation: &Situation<'_>) {
         let Situation { survey, state, .. } = situation;
-        let own = situation.own_steps().iter().map(|step| ((&*step.topic, step.partition), step));
+        let own = state.automatic_steps().iter().map(|step| ((&*step.topic, step.partition), step));
         let (own, mut replicas, mut moved) = (own.collect_map(), BTreeMap::new(), Vec::new());
         // The balancer chooses the targets of a decommission, so a later broker may take them over.
         let is_leaving = |id| {

@@ -37,8 +37,7 @@ impl Situation<'_> {
     }
 
     /// Holds the partitions that are moving, have moved recently, or are excluded.
-    pub(super) fn hold_partitions(&mut self, ledger: &Ledger) {
-        let own = OwnPartitions::of(&self.survey);
+    pub(super) fn hold_partitions(&mut self, ledger: &Ledger, own: &OwnPartitions) {
         for step in self.state.progress.steps.iter().filter(|step| !own.contains(step)) {
             self.survey.hold(&step.name(), Hold::All);
         }
@@ -91,14 +90,9 @@ impl Situation<'_> {
         Step::of(planned, &self.survey, "", self.settings.limits)
     }
 
-    /// Returns the steps of the last automatic order, which may be complete.
-    pub(super) fn own_steps(&self) -> &[Step] {
-        automatic_steps(self.state)
-    }
-
     pub(super) fn open_steps(&self) -> &[Step] {
         let is_open = self.state.open_orders().any(|(key, _)| *key == OrderKey::Automatic);
-        if is_open { self.own_steps() } else { &[] }
+        if is_open { self.state.automatic_steps() } else { &[] }
     }
 
     pub(super) fn has_started(&self, step: &Step) -> bool {
@@ -115,7 +109,7 @@ impl Situation<'_> {
                 live.contains(&it.broker) && (it.state == ReplicaState::InSync || is_moving)
             })
         };
-        let own = self.own_steps().iter().map(Step::name).collect_set();
+        let own = self.state.automatic_steps().iter().map(Step::name).collect_set();
         self.survey.cluster.partitions().all(is_sound)
             && self.survey.reassignments.keys().all(|name| own.contains(name))
             && self.state.open_orders().all(|(key, _)| *key == OrderKey::Automatic)
@@ -135,13 +129,6 @@ impl Situation<'_> {
         };
         let replaced = Vec::from_iter(step.from.iter().copied().filter(|id| !step.to.contains(id)));
         replaced.is_empty() || !replaced.into_iter().all(is_back)
-    }
-}
-
-pub(super) fn automatic_steps(state: &State) -> &[Step] {
-    match state.automatic().map(|order| &order.task) {
-        Some(Task::Steps(steps)) => steps,
-        _ => &[],
     }
 }
 
