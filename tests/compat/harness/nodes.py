@@ -13,6 +13,18 @@ IDS = (1, 2, 3)
 REQUEST_SECONDS = 10
 
 
+def is_healthy(output: str) -> bool:
+    """Reads the JSON of `klamm cluster health`, and raises NotYet if the report has a problem."""
+    report = json.loads(output)
+    if report["status"] == "unreachable":
+        raise NotYet(report["error"])
+    # The free space of the disk is not under test.
+    findings = [each for each in report["findings"] if each["check"] != "log-dir-nearly-full"]
+    if problems := [each["message"] for each in findings if each["severity"] != "info"]:
+        raise NotYet(" ".join(problems))
+    return True
+
+
 class Nodes(Launcher):
     """The test's own clients use the first of LISTENERS."""
 
@@ -63,23 +75,8 @@ class Nodes(Launcher):
 
     def wait_until_healthy(self, client):
         """Waits until `klamm cluster health` allows the next restart."""
-
-        def is_healthy():
-            done = self.run("cluster", "health", *client, "--output", "json")
-            report = json.loads(done.stdout)
-            if report["status"] == "unreachable":
-                raise NotYet(report["error"])
-            # The free space of the disk is not under test.
-            problems = [
-                finding["message"]
-                for finding in report["findings"]
-                if finding["check"] not in ("leader-imbalance", "log-dir-cordoned", "log-dir-nearly-full")
-            ]
-            if problems:
-                raise NotYet(" ".join(problems))
-            return True
-
-        self.until("the cluster is healthy", is_healthy)
+        arguments = ("cluster", "health", *client, "--output", "json")
+        self.until("the cluster is healthy", lambda: is_healthy(self.run(*arguments).stdout))
 
     def create_topic(self, name, assignment):
         """Retries until a controller is active and the brokers of the assignment are unfenced.

@@ -9,9 +9,9 @@ from pathlib import Path
 from typing import Any
 
 from connect_worker import Worker
-from nodes import IDS, Nodes
+from nodes import IDS, Nodes, is_healthy
 from registry import Registry
-from waiting import SECONDS_MAX, Failure, NotYet, expect, until
+from waiting import SECONDS_MAX, Failure, expect, until
 
 WORKER_PROPERTIES = {
     "exactly.once.source.support": "enabled",
@@ -122,14 +122,5 @@ class Machine(ExitStack):
         expect(f"node {self.node} runs the installed program", self.klamm.samefile(f"/proc/{pid}/exe"), True)
 
     def wait_until_healthy(self) -> None:
-        def is_healthy() -> bool:
-            report = json.loads(self.run(f"cluster health --bootstrap-server {self.cluster.bootstrap} --output json").stdout)
-            if report["status"] == "unreachable":
-                raise NotYet(report["error"])
-            # The free space of the disk is not under test.
-            findings = [each for each in report["findings"] if each["check"] != "log-dir-nearly-full"]
-            if problems := [each["message"] for each in findings if each["severity"] != "info"]:
-                raise NotYet(" ".join(problems))
-            return True
-
-        until("the cluster is healthy", is_healthy, poll_seconds=1)
+        command = f"cluster health --bootstrap-server {self.cluster.bootstrap} --output json"
+        until("the cluster is healthy", lambda: is_healthy(self.run(command).stdout), poll_seconds=1)
