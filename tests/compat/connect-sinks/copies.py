@@ -50,6 +50,8 @@ class Copy:
         steps = [self.transaction] * 12 + [self.alter] * 3 + [self.kill_worker, self.fail_over]
         for _ in range(STEP_COUNT):
             self.random.choice(steps)()
+        # After a fault, the first mark may arrive in a repeated snapshot, which precedes the deletions.
+        self.settle()
         self.settle()
         self.compare()
         self.random.choice([self.lose_wal, self.recreate_topic])()
