@@ -10,12 +10,14 @@ import json
 import os
 import subprocess
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 from actions import Actions, serve
 from chromium import prepare_chromium
 from connect_worker import Worker
 from console_nodes import ConsoleNodes
+from disks import folder_with_room
 
 HERE = Path(__file__).resolve().parent
 OPTIONS = ("kafka", "long", "screenshots")
@@ -27,7 +29,9 @@ def main(klamm: Path, scratch: Path, words: list[str]) -> int:
     files = [HERE / f"{word}.test.js" for word in words if word not in OPTIONS]
     files = files or [it for it in sorted(HERE.glob("*.test.js")) if "long" in words or it.name not in LONG_FILES]
     server = "kafka" if "kafka" in words else "klamm"
-    with ConsoleNodes(klamm, scratch, [server] * 3) as nodes:
+    # One test previews a plan of the balancer.
+    room = folder_with_room if HERE / "changes.test.js" in files else nullcontext
+    with room(scratch) as nodes_folder, ConsoleNodes(klamm, nodes_folder, [server] * 3) as nodes:
         bootstrap = nodes.addresses("PLAINTEXT")
         nodes.wait_until_ready()
         # A failed task must stay failed while a test looks at it.

@@ -4,6 +4,7 @@ The pods that `helm template` renders run in a model of Kubernetes. `long` adds 
 """
 
 import sys
+from contextlib import nullcontext
 from pathlib import Path
 
 import api_server
@@ -15,6 +16,7 @@ import scale
 import scaling
 import security
 from containers import Engine, isolate, tool
+from disks import folder_with_room
 from release import Release
 
 RELEASES = {
@@ -41,6 +43,14 @@ RELEASES = {
 DEFAULT = ["rendering", "rolling-update", "sasl-over-tls", "secured-clients", "secured-cluster-file"]
 LONG = ["rendering", *RELEASES, "api-server"]
 WITH_API_SERVER = {"scaling", "interrupted-scaling", "api-server"}
+WITH_MOVES = {"rolling-update", "scaling", "interrupted-scaling"}
+
+
+def run_release(case: str, engine: Engine) -> None:
+    with (folder_with_room if case in WITH_MOVES else nullcontext)(engine.folder) as claims_folder, engine:
+        release = Release(engine)
+        release.claims_folder = claims_folder
+        RELEASES[case](release)
 
 
 def main(klamm: Path, scratch: Path, arguments: list[str]) -> None:
@@ -58,8 +68,7 @@ def main(klamm: Path, scratch: Path, arguments: list[str]) -> None:
         elif case == "api-server":
             api_server.check(scratch / case)
         else:
-            with Engine(klamm, scratch) as engine:
-                RELEASES[case](Release(engine))
+            run_release(case, Engine(klamm, scratch))
 
 
 main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:])

@@ -26,6 +26,8 @@ class Namespace:
         self.zones: list[str] = []
         self.before_start: Callable[[Pod], None] = lambda pod: None
         self.before_update: Callable[[Pod], None] = lambda pod: None
+        # The directories of the PersistentVolumeClaims are created here.
+        self.claims_folder = engine.folder
         self._engine = engine
         self._domain = f"{name}.svc.cluster.local"
         self._objects: list[Object] = []
@@ -81,7 +83,7 @@ class Namespace:
 
     def claim(self, name: str) -> Path:
         """The directory of a PersistentVolumeClaim."""
-        return self._engine.folder / f"claim-{name}"
+        return self.claims_folder / f"claim-{name}"
 
     def _reconcile(self, stateful_set: Object) -> bool:
         spec = stateful_set["spec"]
