@@ -65,6 +65,10 @@ ids=$(surplus_brokers 'fenced|unfenced') || fail "the cluster does not list its 
 if [[ $step == drain ]]; then
     [[ ! $ids ]] || drain
 else
+    # The pods are stopping. The command would fail if a broker stopped between two of its requests, so wait for the pods first.
+    while [[ $(surplus_brokers unfenced) ]]; do
+        sleep 1
+    done
     for id in $ids; do
         decommission "$id" "${options[@]}"
     done
