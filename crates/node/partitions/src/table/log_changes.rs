@@ -8,9 +8,10 @@
 //! latest metadata.
 //!
 //! Creating or deleting thousands of logs takes many seconds. Clients normally see such a topic
-//! only when its logs exist. If a broker's registration changes in the meantime, however, for
-//! example because the broker fails, a long queue of remaining work becomes a *backlog*. The image
-//! does not wait for a backlog either, and leadership changes overtake the backlog.
+//! only when its logs exist. However, a long queue of remaining work becomes a *backlog* after
+//! [`QUEUE_WAIT_MAX`], or when a broker's registration changes, for example because the broker
+//! fails. The image does not wait for a backlog either, and leadership changes overtake the
+//! backlog.
 //!
 //! The code that applies the metadata to one partition is in `apply`.
 //!
@@ -41,12 +42,15 @@ use crate::partition::shared::mailbox::Mailbox;
 
 /// The time for which a metadata change waits for a log directory's queue to make progress. After
 /// this time, the directory counts as unresponsive (silent), and is no longer waited for.
-pub(super) const TIMEOUT: Duration = Duration::from_secs(1);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(1);
+/// The time after which a long queue becomes a backlog although it makes progress. librdkafka fails
+/// the records of a topic that the metadata has omitted for 30 s.
+pub(crate) const QUEUE_WAIT_MAX: Duration = Duration::from_secs(15);
 /// The time without a completed change after which more changes may run at the same time.
 const PROGRESS_WAIT: Duration = Duration::from_millis(10);
 /// The maximum number of queued log creations and deletions per directory that a metadata change
-/// still waits for after [`LogChanges::hurry`], which is called when a broker's registration
-/// changes. A longer queue then becomes a backlog, which completes in the background.
+/// still waits for after [`QUEUE_WAIT_MAX`] or [`LogChanges::hurry`]. A longer queue then becomes a
+/// backlog, which completes in the background.
 pub(crate) const AWAITED_COUNT_MAX: usize = 256;
 
 /// The queues of pending log changes for all log directories of this node.
@@ -177,6 +181,7 @@ impl LogChanges {
                 biased;
                 _ = hurried.wait_for(|is_hurried| *is_hurried) => {}
                 () = self.settle_queues() => return,
+                () = sleep(QUEUE_WAIT_MAX) => {}
             }
             for queue in &self.queues {
                 let mut state = lock(&queue.state);

@@ -1,7 +1,7 @@
 //! A log directory whose disk neither answers nor fails, or has a backlog.
 
 use super::node::*;
-use crate::table::log_changes::AWAITED_COUNT_MAX;
+use crate::table::log_changes::{AWAITED_COUNT_MAX, QUEUE_WAIT_MAX, TIMEOUT};
 use metadata::image::DIRECTORY_UNASSIGNED;
 use protocol::generated::metadata::{
     MetadataRecord, PartitionChangeRecord, RemoveTopicRecord, TopicRecord,
@@ -226,6 +226,28 @@ async fn a_failover_overtakes_the_creation_of_many_logs() {
         led.extend(node.partitions.retry(&node.metadata.current().image).await.led);
     }
     assert!((0..COUNT).all(|index| node.find(index).is_leader()));
+}
+
+#[tokio::test(start_paused = true)]
+async fn metadata_waits_only_for_a_limited_time_for_the_creation_of_many_logs() {
+    const COUNT: i32 = 8 * AWAITED_COUNT_MAX as i32;
+    let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
+    node.apply(&[broker(1), broker(2), topic()]).await;
+    let many: Vec<_> = (0..COUNT).map(|index| partition(index, &[1, 2])).collect();
+    let start = Instant::now();
+    // The simulated disk takes no time, so let time pass whenever the queue yields.
+    let pass_time = async {
+        loop {
+            tokio::time::advance(TIMEOUT / 2).await;
+        }
+    };
+    tokio::select! {
+        _ = node.apply(&many) => {}
+        () = pass_time => {}
+    }
+    let waited = start.elapsed();
+    assert!((QUEUE_WAIT_MAX..2 * QUEUE_WAIT_MAX).contains(&waited), "{waited:?}");
+    assert!(node.partitions.find(id(COUNT - 1)).is_err(), "the last log is not created yet");
 }
 
 #[tokio::test(start_paused = true)]
