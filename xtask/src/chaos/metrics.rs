@@ -7,7 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-const ANSWER_MAX: Duration = Duration::from_millis(500);
+/// A suspended broker accepts connections, so only this timeout ends a request to it.
+pub(super) const ANSWER_MAX: Duration = Duration::from_millis(500);
 const REPLICAS: &str = "kafka_cluster_partition_replicascount";
 const IN_SYNC_REPLICAS: &str = "kafka_cluster_partition_insyncreplicascount";
 const NONE_OFFLINE: &str = "kafka_log_logmanager_offlinelogdirectorycount 0";
@@ -29,9 +30,12 @@ pub(super) struct Replica {
 /// The replicas on a broker.
 ///
 /// # Errors
-/// When it does not answer at once, such as one that is suspended.
-pub(super) fn replicas(address: SocketAddr) -> Result<BTreeMap<Partition, Replica>> {
-    Ok(parse(&fetch(address)?))
+/// When the broker does not respond within `timeout`.
+pub(super) fn replicas(
+    address: SocketAddr,
+    timeout: Duration,
+) -> Result<BTreeMap<Partition, Replica>> {
+    Ok(parse(&fetch(address, timeout)?))
 }
 
 /// Whether all log directories of a broker work, as far as it knows.
@@ -39,7 +43,7 @@ pub(super) fn replicas(address: SocketAddr) -> Result<BTreeMap<Partition, Replic
 /// # Errors
 /// When it does not answer at once.
 pub(super) fn has_all_directories(address: SocketAddr) -> Result<bool> {
-    Ok(fetch(address)?.lines().any(|line| line == NONE_OFFLINE))
+    Ok(fetch(address, ANSWER_MAX)?.lines().any(|line| line == NONE_OFFLINE))
 }
 
 /// The number of times that a broker has removed lagging followers from an ISR.
@@ -47,14 +51,14 @@ pub(super) fn has_all_directories(address: SocketAddr) -> Result<bool> {
 /// # Errors
 /// When it does not respond at once.
 pub(super) fn isr_shrinks(address: SocketAddr) -> Result<u64> {
-    let metrics = fetch(address)?;
+    let metrics = fetch(address, ANSWER_MAX)?;
     let count = metrics.lines().find_map(|line| line.strip_prefix(ISR_SHRINKS)?.parse().ok());
     count.context("read metrics: no count of ISR shrinks")
 }
 
-fn fetch(address: SocketAddr) -> Result<String> {
-    let mut stream = TcpStream::connect_timeout(&address, ANSWER_MAX)?;
-    stream.set_read_timeout(Some(ANSWER_MAX))?;
+fn fetch(address: SocketAddr, timeout: Duration) -> Result<String> {
+    let mut stream = TcpStream::connect_timeout(&address, timeout)?;
+    stream.set_read_timeout(Some(timeout))?;
     stream.write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\n\r\n")?;
     let mut answer = String::new();
     stream.read_to_string(&mut answer)?;

@@ -15,6 +15,9 @@ use anyhow::{Result, ensure};
 use super::metrics::{self, Partition, Replica};
 
 const LOOK_AGAIN: Duration = Duration::from_millis(250);
+/// The timeout for metrics while the cluster should be healing. No broker is suspended then, and
+/// the busiest broker of a loaded machine may always need more than the usual timeout.
+const PATIENT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Keeps the polling of thousands of partitions from taking the processors from the brokers.
 const PAUSE_PER_REPLICA: Duration = Duration::from_micros(100);
 
@@ -40,6 +43,7 @@ struct View {
     leaders: BTreeMap<Partition, Leader>,
     last: Answers,
     looks: u64,
+    is_awaited: bool,
     changes: Changes,
 }
 
@@ -58,8 +62,10 @@ impl Watch {
             let (view, is_over) = (Arc::clone(&view), Arc::clone(&is_over));
             move || {
                 while !is_over.load(Ordering::Relaxed) {
+                    let is_awaited = view.lock().expect("no one panics with it").is_awaited;
+                    let timeout = if is_awaited { PATIENT_TIMEOUT } else { metrics::ANSWER_MAX };
                     let answer = |(broker, address): &(u16, SocketAddr)| {
-                        Some((*broker, metrics::replicas(*address).ok()?))
+                        Some((*broker, metrics::replicas(*address, timeout).ok()?))
                     };
                     let answers: Answers = brokers.iter().filter_map(answer).collect();
                     let replica_count: usize = answers.values().map(BTreeMap::len).sum();
@@ -106,17 +112,22 @@ impl Watch {
         let deadline = Instant::now() + within;
         // The look that is under way may have begun before what is awaited.
         let first = self.view().looks + 2;
+        self.view().is_awaited = true;
         loop {
-            let missing = {
-                let view = self.view();
-                if view.looks < first { vec!["no look yet".to_owned()] } else { missing(&view) }
-            };
-            if missing.is_empty() {
+            let mut view = self.view();
+            let missing =
+                if view.looks < first { vec!["no look yet".to_owned()] } else { missing(&view) };
+            if missing.is_empty() || Instant::now() >= deadline {
+                view.is_awaited = false;
+                let (seconds, brokers) = (within.as_secs(), view.last.keys());
+                ensure!(
+                    missing.is_empty(),
+                    "{purpose}: not after {seconds} s: {}; metrics came from the brokers {brokers:?}",
+                    missing.join(", ")
+                );
                 return Ok(());
             }
-            let has_time = Instant::now() < deadline;
-            let seconds = within.as_secs();
-            ensure!(has_time, "{purpose}: not after {seconds} s: {}", missing.join(", "));
+            drop(view);
             thread::sleep(LOOK_AGAIN);
         }
     }

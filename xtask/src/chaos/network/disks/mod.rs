@@ -244,7 +244,8 @@ impl State {
 
 /// The log end offset of a replica.
 fn end_offset(machines: &Machines, node: u16, topic: &str, partition: u32) -> Result<u64> {
-    let replicas = retry(|| metrics::replicas(machines.metrics_address(node)))?;
+    let replicas =
+        retry(|| metrics::replicas(machines.metrics_address(node), metrics::ANSWER_MAX))?;
     let replica = replicas.get(&(topic.to_owned(), partition));
     Ok(replica.with_context(|| format!("broker {node} lacks {topic}-{partition}"))?.end_offset)
 }
