@@ -38,7 +38,8 @@ def rolling_update(release: Release) -> None:
 
 def scale_down(release: Release, values: Object) -> None:
     """Removes broker 3 as Argo CD does, which runs the hooks that `helm template` renders."""
-    objects = render(values | {"scaleDown": {"jobs": "always"}})
+    # The free space of this machine's disk is not under test.
+    objects = render(values | {"scaleDown": {"jobs": "always", "options": ["--max-disk-use=100"]}})
 
     def run_hook(name: str) -> None:
         container = release.start_job(find(objects, "Job", name)).container

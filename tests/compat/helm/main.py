@@ -43,11 +43,11 @@ RELEASES = {
 DEFAULT = ["rendering", "rolling-update", "sasl-over-tls", "secured-clients", "secured-cluster-file"]
 LONG = ["rendering", *RELEASES, "api-server"]
 WITH_API_SERVER = {"scaling", "interrupted-scaling", "api-server"}
-WITH_MOVES = {"rolling-update", "scaling", "interrupted-scaling"}
+WITH_BALANCER = {"scaling", "interrupted-scaling"}
 
 
 def run_release(case: str, engine: Engine) -> None:
-    with (folder_with_room if case in WITH_MOVES else nullcontext)(engine.folder) as claims_folder, engine:
+    with (folder_with_room if case in WITH_BALANCER else nullcontext)(engine.folder) as claims_folder, engine:
         release = Release(engine)
         release.claims_folder = claims_folder
         RELEASES[case](release)
