@@ -70,8 +70,8 @@ class Transforms(Converters):
         for _ in range(4):
             text = "".join(self.date_text(field) + it.strip("'") for field, it in parts)
             text = self.damage(text, " 1-") if self.chance(0.15) else text
-            # After a blank that the format lacks, Java reads "GMT" without its offset. Klamm reads both.
-            if re.search(r"(?<!,) GMT[+-]", text):
+            # After a blank that the format lacks, Java reads "GMT" as a zone's name, omits the offset, and stays in that zone.
+            if re.search(r"(?<!,) GMT", text):
                 continue
             # With a week year, Java's result depends on eras, zone offsets and overflow.
             letters = set(config["format"])
