@@ -63,7 +63,8 @@ class Converters(Values):
                 text = re.sub('"(NaN|-?Infinity)"', lambda it: it[0].lower(), text)
             elif config.get("schemas.enable") != "false":
                 text = self.object([("schema", schema_text), ("payload", text)])
-            if self.chance(0.2):
+            # A damaged name would turn decimal keys into bytes, whose order depends on the JVM.
+            if self.chance(0.2) and not ('"keys"' in text and "Decimal" in text):
                 text = self.damage(text, ' ,:"[]{}\\0-.ex\n')
             inputs.append(self.encode(text, 0.05))
         odd = self.choice(NUMBERS + ODD_JSON + WORDS + EDGE_JSON) + self.one("", "", " x", ",", "x")

@@ -47,6 +47,9 @@ class Transforms(Converters):
             if config and self.chance(0.1):
                 key = self.choice(list(config))
                 config[key] = self.one("", config[key].upper(), self.damage(config[key], ",: "))
+                if key == "spec":
+                    # Java fails with an index error if an entry has only colons.
+                    config[key] = re.sub(r"(^|,) *:+ *(?=,|$)", r"\1:x", config[key])
             plugins.append([f"transforms.{name}" + f"${part}" * (name in ON_PART), config])
         schema = self.schema(2, self.one(*["STRUCT"] * 5, ""))
         inputs = [self.record() | {part.lower(): self.data(schema)} for _ in range(3)]
