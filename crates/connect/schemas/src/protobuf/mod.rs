@@ -60,7 +60,7 @@ impl Mapping for ProtobufMapping {
         let message =
             DynamicMessage::decode(descriptor, opened.payload.bytes).map_err(DataError::new)?;
         let Some(own) = &schema else { return Ok(SchemaAndValue::NULL) };
-        let value = values::Reader { file: opened.schema() }.message(own, &message, extra)?;
+        let value = values::Reader { file: opened.schema() }.root(own, &message, extra)?;
         Ok(SchemaAndValue { schema, value })
     }
 }

@@ -25,7 +25,23 @@ pub(super) struct Reader<'a> {
 }
 
 impl Reader<'_> {
-    pub(super) fn message(
+    /// Reads a record. A record that is only a date or a time may not fit its Connect type.
+    pub(super) fn root(
+        &self,
+        schema: &Schema,
+        data: &DynamicMessage,
+        extra: &mut Extra,
+    ) -> Converted<Value> {
+        match self.message(schema, data, extra) {
+            Err(_) if !matches!(schema.kind, Type::Struct(_)) => {
+                extra.keep(self.json_of(data)?);
+                Ok(Value::Null)
+            }
+            value => value,
+        }
+    }
+
+    fn message(
         &self,
         schema: &Schema,
         data: &DynamicMessage,
@@ -45,7 +61,8 @@ impl Reader<'_> {
                 return Ok(decimal_from_bytes(&bytes.unwrap_or_default(), number(3) as i32).into());
             }
             DATE => {
-                let day = day_of_date(number(1), number(2), number(3));
+                // The year 0 means a date without a year, such as an anniversary.
+                let day = day_of_date(number(1), number(2), number(3)).filter(|_| number(1) != 0);
                 (day.and_then(|it| it.checked_mul(MS_PER_DAY)), 0)
             }
             TIME => (Some((number(1) * 3600 + number(2) * 60 + number(3)) * 1000), number(4)),

@@ -178,3 +178,16 @@ fn a_record_that_cannot_have_the_extra_field_arrives_as_text_instead_of_rounded(
     assert_eq!(value(r#"{"hours":1,"nanos":2000000}"#), Value::Date(3_600_002));
     assert_eq!(value(r#"{"hours":1,"nanos":2}"#), r#"{"hours":1,"nanos":2}"#.into());
 }
+
+#[test]
+fn a_date_without_a_year_or_a_day_keeps_its_fields() {
+    let date = "message Date { int32 year = 1; int32 month = 2; int32 day = 3; }";
+    let alone = format!("syntax = 'proto3'; package google.type; {date}");
+    let nested = "syntax = 'proto3'; import 'google/type/date.proto';
+        message A { google.type.Date on = 1; }";
+    for json in [r#"{"year":0,"month":11,"day":7}"#, r#"{"year":2026,"month":11,"day":0}"#] {
+        assert_eq!(read::<ProtobufMapping>(&alone, json), json);
+        let read = read::<ProtobufMapping>(nested, &format!(r#"{{"on":{json}}}"#));
+        assert_eq!(read, format!(r#"Struct{{_klamm_extra={{"/on":{json}}}}}"#));
+    }
+}
