@@ -31,6 +31,8 @@ DATE_TEXTS = {
     "YYYY": ["2020", "2023"],
     "u": ["1", "6", "7", "0", "9"],
 }
+# Before this instant, Java's week year differs around the new year.
+FIRST_AD_MS = -62_135_769_600_000
 ZONE_NAMES = "UTC EST EDT CST CDT MST MDT PST PDT CET CEST EET EEST JST".split()
 ZONE_NAMES += ["Coordinated Universal Time", "Greenwich Mean Time"]
 DATE_NUMBERS = "y yy YY M MM d dd D w W F H HH k K h mm ss S SSS SSSSSS".split()
@@ -70,6 +72,8 @@ class Transforms(Converters):
         config = self.config("TimestampConverter") | {"field": ""}
         config["format"] = "".join(field + separator for field, separator in parts)
         values = [[tag, str(self.instant())] for tag in ("Long", "Date", "Date")]
+        if "Y" in config["format"]:
+            values = [it for it in values if int(it[1]) >= FIRST_AD_MS]
         for _ in range(4):
             text = "".join(self.date_text(field) + it.strip("'") for field, it in parts)
             text = self.damage(text, " 1-") if self.chance(0.15) else text
