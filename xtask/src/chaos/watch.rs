@@ -122,7 +122,7 @@ impl Watch {
                 let (seconds, brokers) = (within.as_secs(), view.last.keys());
                 ensure!(
                     missing.is_empty(),
-                    "{purpose}: not after {seconds} s: {}; metrics came from the brokers {brokers:?}",
+                    "{purpose}: not after {seconds} s: {}; the brokers {brokers:?} responded",
                     missing.join(", ")
                 );
                 return Ok(());

@@ -195,7 +195,7 @@ impl<M: Mapping> Converter for SchemaConverter<M> {
         let mut extra = Extra::default();
         let data = DataError::contain(|| M::read(self.options, schema, &opened, &mut extra))
             .map_err(invalid)?;
-        self.extended.attach(data, extra, &opened)
+        self.extended.attach(data, extra, &opened).map_err(invalid)
     }
 
     fn take_preparation(&mut self) -> Option<Preparation> {
@@ -229,7 +229,7 @@ fn unconvertible(cause: impl std::fmt::Display) -> schema::Error {
     schema::Error::new(ErrorKind::Config, format!("cannot convert the schema: {cause}"))
 }
 
-pub(crate) fn invalid(error: DataError) -> Error {
+fn invalid(error: DataError) -> Error {
     Error::data(error.to_string())
 }
 

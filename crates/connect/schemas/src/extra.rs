@@ -4,14 +4,12 @@
 //!
 //! Invariant: a record without such values keeps its schema.
 
-use connect_api::Result;
 use connect_api::data::{
     EXTRA_FIELD, Field, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Type, Value,
 };
 use schema::Opened;
-use schema::formats::{Json, Notation};
+use schema::formats::{DataError, Json, Notation};
 
-use crate::converter::invalid;
 use crate::json_text::free_form;
 
 #[derive(Default)]
@@ -71,19 +69,19 @@ impl ExtendedSchemas {
         data: SchemaAndValue,
         extra: Extra,
         record: &Opened<'_>,
-    ) -> Result<SchemaAndValue> {
+    ) -> Result<SchemaAndValue, DataError> {
         if extra.values.is_empty() && !extra.needs_optional_fields {
             return Ok(data);
         }
         let Value::Struct(fields) = data.value else {
-            let text =
-                record.schema().to_json(&record.payload, Notation::Plain).map_err(invalid)?;
+            let text = record.schema().to_json(&record.payload, Notation::Plain)?;
             return Ok(SchemaAndValue::new(free_form("any").build(), text));
         };
         let is_relaxed = extra.needs_optional_fields;
         let cache = if is_relaxed { &mut self.with_optional_fields } else { &mut self.plain };
         let schema = fields.schema();
-        let schema = cache.get_or_derive(schema, || Ok(extended(schema, is_relaxed)))?.clone();
+        let schema = cache.get_or_derive(schema, || Ok(extended(schema, is_relaxed)));
+        let schema = schema.map_err(DataError::new)?.clone();
         let mut values = fields.into_values();
         values.extend(
             (!extra.values.is_empty()).then(|| Json::Object(extra.values).to_string().into()),

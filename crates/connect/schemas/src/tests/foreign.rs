@@ -169,7 +169,8 @@ fn protobuf_loses_no_value() {
 fn a_record_that_cannot_have_the_extra_field_arrives_as_text_instead_of_rounded() {
     check_json(
         "{'type':'array','items':{'type':'number'}} | [0.5] | [0.5];
-         {'type':'array','items':{'type':'number'}} | [0.12345678901234567891] | [0.12345678901234567891];
+         {'type':'array','items':{'type':'number'}}
+           | [0.12345678901234567891] | [0.12345678901234567891];
          {'type':'array','items':{'properties':{}}} | [{'a':1}] | [{'a':1}]",
     );
     let text = "syntax = 'proto3'; package google.type;
