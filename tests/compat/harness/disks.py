@@ -3,7 +3,7 @@
 import shutil
 import tempfile
 from collections.abc import Iterator
-from contextlib import contextmanager
+from contextlib import contextmanager, suppress
 from pathlib import Path
 
 from waiting import Failure
@@ -16,12 +16,21 @@ MEMORY_BYTES_MIN = 2 << 30
 
 @contextmanager
 def folder_with_room(scratch: Path) -> Iterator[Path]:
-    """Yields `scratch`, or a temporary folder in memory if the disk of `scratch` is too full."""
+    """Yields `scratch`, or a temporary folder in memory if the disk of `scratch` is too full.
+
+    After a failure, the temporary folder is copied to `scratch`, so that its logs can be read.
+    """
     usage = shutil.disk_usage(scratch)
     if 1 - usage.free / usage.total <= USED_SHARE_MAX:
         yield scratch
     elif MEMORY.is_dir() and shutil.disk_usage(MEMORY).free >= MEMORY_BYTES_MIN:
         with tempfile.TemporaryDirectory(prefix="klamm-", dir=MEMORY) as folder:
-            yield Path(folder)
+            try:
+                yield Path(folder)
+            except Exception:
+                # Sockets cannot be copied.
+                with suppress(shutil.Error):
+                    shutil.copytree(folder, scratch, symlinks=True, dirs_exist_ok=True)
+                raise
     else:
         raise Failure(f"the disk of {scratch} must be at most {USED_SHARE_MAX:.0%} full, because the balancer avoids full disks")

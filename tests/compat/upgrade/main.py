@@ -15,6 +15,7 @@ from contextlib import ExitStack, contextmanager
 from pathlib import Path
 
 from broker_workloads import Queue, Tier, Transactions
+from disks import folder_with_room
 from machines import Cluster, Machine
 from nodes import IDS
 from postgres import Postgres
@@ -124,8 +125,9 @@ class Deployment:
 
 
 def main(klamm: Path, scratch: Path, previous: Path) -> None:
-    with ExitStack() as stack:
-        deployment = Deployment(stack, previous, scratch)
+    # In the mode `heal`, a disk above the balancer's limit makes the cluster unhealthy.
+    with folder_with_room(scratch) as folder, ExitStack() as stack:
+        deployment = Deployment(stack, previous, folder)
         deployment.upgrade(klamm)
         deployment.use_new_features()
         deployment.roll_back(previous)
