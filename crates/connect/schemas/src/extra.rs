@@ -18,6 +18,8 @@ pub(crate) struct Extra {
     values: Vec<(String, Json)>,
     /// Whether a field of the outermost struct is null although its schema does not allow that.
     pub(crate) needs_optional_fields: bool,
+    /// Whether the reader has returned null, because the record does not fit its Connect schema.
+    needs_text: bool,
 }
 
 /// The schemas with the added field, so that later stages see the same schema for similar records.
@@ -31,6 +33,12 @@ impl Extra {
     /// Keeps the exact form of the value that is being read.
     pub(crate) fn keep(&mut self, json: Json) {
         self.values.push((String::new(), json));
+    }
+
+    /// Notes that the whole record must become JSON text, and returns a placeholder for its value.
+    pub(crate) const fn keep_whole_record(&mut self) -> Value {
+        self.needs_text = true;
+        Value::Null
     }
 
     /// Reads the member or element `step` of the current value.
@@ -70,7 +78,7 @@ impl ExtendedSchemas {
         extra: Extra,
         record: &Opened<'_>,
     ) -> Result<SchemaAndValue, DataError> {
-        if extra.values.is_empty() && !extra.needs_optional_fields {
+        if extra.values.is_empty() && !extra.needs_optional_fields && !extra.needs_text {
             return Ok(data);
         }
         let Value::Struct(fields) = data.value else {

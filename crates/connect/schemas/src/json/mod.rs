@@ -76,13 +76,8 @@ impl Mapping for JsonMapping {
         if is_refused || opened.schema().validate(&opened.payload).is_err() {
             return Err(error);
         }
-        Ok(match reader.lenient().root(&schema, &json) {
-            Ok(value) => SchemaAndValue::new(schema, value),
-            Err(_) => {
-                *extra = Extra::default();
-                SchemaAndValue::new(free_form("any").build(), json.to_string())
-            }
-        })
+        let value = reader.lenient().root(&schema, &json);
+        Ok(SchemaAndValue::new(schema, value.unwrap_or_else(|_| extra.keep_whole_record())))
     }
 }
 

@@ -33,10 +33,7 @@ impl Reader<'_> {
         extra: &mut Extra,
     ) -> Converted<Value> {
         match self.message(schema, data, extra) {
-            Err(_) if !matches!(schema.kind, Type::Struct(_)) => {
-                extra.keep(self.json_of(data)?);
-                Ok(Value::Null)
-            }
+            Err(_) if !matches!(schema.kind, Type::Struct(_)) => Ok(extra.keep_whole_record()),
             value => value,
         }
     }
