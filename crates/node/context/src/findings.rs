@@ -113,23 +113,20 @@ impl Findings {
 
     /// Returns the values of [`KEY`] or [`NOTES_KEY`]: one JSON object for each reported finding.
     pub fn report(&self, key: &str) -> Vec<String> {
-        let raised = lock(&self.raised);
-        let mut by_check = BTreeMap::<_, Vec<&Finding>>::new();
-        for finding in raised.values().filter(|finding| finding.key() == key) {
-            by_check.entry((finding.check, finding.is_critical)).or_default().push(finding);
+        // For each check and severity, the first findings and the number of all findings.
+        let mut groups = BTreeMap::<_, (Vec<Finding>, usize)>::new();
+        for finding in lock(&self.raised).values().filter(|finding| finding.key() == key) {
+            let (reported, count) = groups.entry((finding.check, finding.is_critical)).or_default();
+            reported.extend((*count < REPORTED_COUNT_MAX).then(|| finding.clone()));
+            *count += 1;
         }
-        let mut report = Vec::new();
-        for findings in by_check.values() {
-            let omitted = findings.len().saturating_sub(REPORTED_COUNT_MAX);
-            for (index, finding) in findings.iter().take(REPORTED_COUNT_MAX).enumerate() {
-                let mut finding = Finding::clone(finding);
-                if omitted > 0 && index + 1 == REPORTED_COUNT_MAX {
-                    finding.message += &format!(" The broker's log has {omitted} more.");
-                }
-                report.push(finding.to_json());
+        for (reported, count) in groups.values_mut() {
+            let omitted = *count - reported.len();
+            if let Some(last) = reported.last_mut().filter(|_| omitted > 0) {
+                last.message += &format!(" The broker's log has {omitted} more.");
             }
         }
-        report
+        groups.values().flat_map(|(reported, _)| reported).map(Finding::to_json).collect()
     }
 }
 
