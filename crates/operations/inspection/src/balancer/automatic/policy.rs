@@ -57,6 +57,8 @@ pub(super) struct Policy {
 pub(super) struct Verdict {
     /// The steps that replace the automatic order, or `None` if that order stays.
     pub(super) steps: Option<Vec<Step>>,
+    /// The steps that heal the [`OwnPartitions`], which must start without an order.
+    pub(super) own_steps: Vec<Step>,
     pub(super) problems: Vec<String>,
     pub(super) advice: Option<String>,
 }
@@ -118,6 +120,10 @@ impl Policy {
             verdict.steps = Some(steps);
         } else if steps.len() != listed.len() {
             verdict.steps = Some(steps);
+        }
+        if let Some(steps) = &mut verdict.steps {
+            let is_own = |step: &mut Step| step.is_healing() && own.contains(step);
+            verdict.own_steps.extend(steps.extract_if(.., is_own));
         }
         verdict.problems.retain(|_| acts);
         verdict

@@ -79,7 +79,7 @@ impl Model {
         self.survey.cluster.usage()[&id].replica_count
     }
 
-    /// Surveys once, and stores the order.
+    /// Surveys once, stores the order, and returns its steps and the steps that need no order.
     fn decide(&mut self) -> Option<Vec<Step>> {
         let verdict = self.policy.decide(self.survey.clone(), &self.state, &self.settings, MINUTE);
         (self.problems, self.advice) = (verdict.problems, verdict.advice);
@@ -88,7 +88,7 @@ impl Model {
         self.state
             .orders
             .insert(OrderKey::Automatic, Order { id, task, limits: Limits::default() });
-        verdict.steps
+        Some([verdict.own_steps, verdict.steps?].concat())
     }
 
     /// Lets time pass, and returns the steps that were taken.
@@ -331,6 +331,7 @@ fn the_balancers_own_partition_is_healed_if_most_of_its_disks_are_full() {
     model.survey.cluster.brokers[1].directories[0].state = DirectoryState::Closed;
     let step = model.decide().unwrap().remove(0);
     assert!(step.is_healing() && step.to.iter().all(|id| *id >= 3), "{step:?}");
+    assert_eq!(model.state.automatic_steps(), [], "the full disks could not store this step");
 }
 
 #[test]

@@ -10,7 +10,6 @@ use anyhow::Result;
 use tokio::time::{Instant, sleep};
 
 use super::ledger::{DAY_MS, Ledger};
-use super::own_partitions::OwnPartitions;
 use super::policy::{Policy, Verdict};
 use super::{Host, Mode, Settings, Status, TICK, View, opened};
 use crate::administration::Administration;
@@ -141,17 +140,13 @@ impl<'a> Watcher<'a> {
         if settings.needs_all_brokers && is_mixed && state.ledger.is_none() {
             settings.mode = Mode::Advise;
         }
-        let own = OwnPartitions::of(&survey);
         let policy = self.policy(&state, &survey);
-        let Verdict { mut steps, problems, advice } =
+        let Verdict { steps, own_steps, problems, advice } =
             policy.decide(survey, &state, &settings, elapsed);
         let is_new = state.ledger.as_ref().is_none_or(|stored| policy.ledger.outdates(stored));
         let ledger = (is_new && settings.mode >= Mode::Heal).then(|| policy.ledger.clone());
         (self.status.problems, self.status.advice) = (problems, advice);
-        if let Some(steps) = &mut steps {
-            let is_own = |step: &mut Step| step.is_healing() && own.contains(step);
-            self.reassign(steps.extract_if(.., is_own).collect()).await;
-        }
+        self.reassign(own_steps).await;
         // Without the stored orders, a broker in maintenance would be taken for a failed broker.
         opening?;
         if let Some(steps) = steps {
