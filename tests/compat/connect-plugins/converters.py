@@ -63,10 +63,11 @@ class Converters(Values):
                 text = re.sub('"(NaN|-?Infinity)"', lambda it: it[0].lower(), text)
             elif config.get("schemas.enable") != "false":
                 text = self.object([("schema", schema_text), ("payload", text)])
-            # A damaged name would turn decimal keys into bytes, whose order depends on the JVM.
-            if self.chance(0.2) and not ('"keys"' in text and "Decimal" in text):
-                text = self.damage(text, ' ,:"[]{}\\0-.ex\n')
-            inputs.append(self.encode(text, 0.05))
+            # Damage can leave an unpaired surrogate in a name, which Java rejects only in UTF-8.
+            if self.chance(0.2):
+                inputs.append(self.encode(self.damage(text, ' ,:"[]{}\\0-.ex\n'), 0))
+            else:
+                inputs.append(self.encode(text, 0.05))
         odd = self.choice(NUMBERS + ODD_JSON + WORDS + EDGE_JSON) + self.one("", "", " x", ",", "x")
         return case("json.JsonConverter", config, [*inputs, self.one(odd, odd, None, '"\xff"')])
 

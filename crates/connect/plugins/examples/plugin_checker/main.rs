@@ -52,7 +52,7 @@ fn compare(recording: &str) -> Report {
         let mut check = |input: &Json, java: &Json, rust: &Json| {
             report.result_count += 1;
             report.error_count += usize::from(java.is_object());
-            if java != rust {
+            if java != rust && in_fixed_order(java) != in_fixed_order(rust) {
                 let (seed, plugins) = (&case["seed"], &case["plugins"]);
                 report.differences.push(format!(
                     "seed {seed}: {plugins}\ninput {input}\njava  {java}\nrust  {rust}"
@@ -68,6 +68,20 @@ fn compare(recording: &str) -> Report {
         }
     }
     report
+}
+
+/// Sorts the entries of each map whose keys are bytes or structs, because Java's order depends on
+/// the JVM.
+fn in_fixed_order(json: &Json) -> Json {
+    let Json::Array(parts) = json else { return json.clone() };
+    let mut parts = Vec::from_iter(parts.iter().map(in_fixed_order));
+    if let [kind, Json::Array(entries)] = &mut parts[..]
+        && kind == "Map"
+        && entries.iter().any(|entry| matches!(text(&entry[0][0]), "Bytes" | "Struct"))
+    {
+        entries.sort_by_key(Json::to_string);
+    }
+    parts.into()
 }
 
 fn outcome(result: Result<Json>) -> Json {
