@@ -18,13 +18,14 @@ from chromium import prepare_chromium
 from connect_worker import Worker
 from console_nodes import ConsoleNodes
 from disks import folder_with_room
+from waiting import Failure
 
 HERE = Path(__file__).resolve().parent
 OPTIONS = ("kafka", "long", "screenshots")
 LONG_FILES = ("incidents.test.js",)
 
 
-def main(klamm: Path, scratch: Path, words: list[str]) -> int:
+def main(klamm: Path, scratch: Path, words: list[str]) -> None:
     chromium = prepare_chromium()
     files = [HERE / f"{word}.test.js" for word in words if word not in OPTIONS]
     files = files or [it for it in sorted(HERE.glob("*.test.js")) if "long" in words or it.name not in LONG_FILES]
@@ -52,8 +53,9 @@ def main(klamm: Path, scratch: Path, words: list[str]) -> int:
             }
             command = ["node", "--test", "--test-concurrency=1", "--test-reporter=spec"]
             environment = os.environ | {"CONSOLE_FIXTURE": json.dumps(fixture, default=str)}
-            return subprocess.call([*command, *files], env=environment)
+            if subprocess.call([*command, *files], env=environment) != 0:
+                raise Failure("a test of the console has failed")
 
 
 if __name__ == "__main__":
-    sys.exit(main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:]))
+    main(Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), sys.argv[3:])

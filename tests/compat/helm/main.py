@@ -42,8 +42,8 @@ RELEASES = {
 }
 DEFAULT = ["rendering", "rolling-update", "sasl-over-tls", "secured-clients", "secured-cluster-file"]
 LONG = ["rendering", *RELEASES, "api-server"]
-WITH_API_SERVER = {"scaling", "interrupted-scaling", "api-server"}
 WITH_BALANCER = {"scaling", "interrupted-scaling"}
+WITH_API_SERVER = {*WITH_BALANCER, "api-server"}
 
 
 def run_release(case: str, engine: Engine) -> None:
