@@ -158,6 +158,8 @@ def isolate(folder: Path) -> None:
 
 
 def main(klamm: Path, folder: Path, page: Path) -> None:
+    # A background job of a shell ignores SIGINT. The commands would inherit that, so Ctrl+C could not end them.
+    signal.signal(signal.SIGINT, signal.default_int_handler)
     isolate(folder)
     reader = Reader(klamm, folder)
     for block in filter(Block.is_run, blocks(page.read_text())):
