@@ -1,6 +1,7 @@
 """The Java and Rust instances of a Streams application, and their group as the brokers see it."""
 
 import json
+import shutil
 import time
 from contextlib import ExitStack
 from typing import NamedTuple
@@ -59,6 +60,7 @@ class StreamsGroup(ExitStack):
         self.id = application_id
         self.properties = properties | cluster.application_properties()
         self.instances = []
+        self.java_names = set()
         settings = {"reconnect.backoff.max.ms": 500, "log_level": 0}
         settings["bootstrap.servers"] = cluster.bootstrap
         self.settings = settings
@@ -80,8 +82,20 @@ class StreamsGroup(ExitStack):
 
     def start_java(self, name, class_name, *arguments):
         java, *rest = java_streams.command(class_name, *arguments)
+        self.java_names.add(name)
         # A killed instance leaves temporary files behind.
         return self.start(name, [java, f"-Djava.io.tmpdir={self.folder}", *rest])
+
+    def kill(self, instance, wipes_state=False):
+        """Kills an instance. A Java instance always loses its state.
+
+        With exactly-once, Kafka Streams 4.3.1 discards the state of a killed instance anyway. If that
+        happens during a rebalance, Kafka Streams also aborts the open transaction of its healthy tasks.
+        Those tasks continue, so their output is lost, whichever broker they use.
+        """
+        instance.kill()
+        if wipes_state or instance.name in self.java_names:
+            shutil.rmtree(self.state_dir(instance.name))
 
     def state_dir(self, name):
         return self.folder / f"{name}-state"

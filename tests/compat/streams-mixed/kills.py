@@ -6,7 +6,6 @@ Invariants:
 """
 
 import random
-import shutil
 import time
 from typing import NamedTuple
 
@@ -15,6 +14,7 @@ from waiting import NotYet
 
 BROKERS = 3
 INSTANCES = ("java1", "rust1", "java2", "rust2")
+RUST_INSTANCES = INSTANCES[1::2]
 PROPERTIES = {
     "num.standby.replicas": 1,
     # Tasks move only at the next probing rebalance if the leader could not list end offsets.
@@ -49,13 +49,13 @@ def plan(seed, count):
         if kills and kills[-1].victim == victims[0]:
             victims.reverse()
         for victim in victims:
-            wipes_state = victim in INSTANCES and choices.random() < 0.3
+            wipes_state = victim in RUST_INSTANCES and choices.random() < 0.3
             kills.append(Kill(victim, choices.random() < 0.5, wipes_state))
     return kills[:count]
 
 
 def run(shop, kills):
-    instances = {name: (shop.java if "java" in name else shop.rust)(name) for name in INSTANCES}
+    instances = {name: (shop.rust if name in RUST_INSTANCES else shop.java)(name) for name in INSTANCES}
     shop.await_work()
     for number, kill in enumerate(kills, 1):
         print(f"{time.strftime('%T')} kill {number}: {kill}", flush=True)
@@ -74,9 +74,7 @@ def kill_broker(shop, kill):
 
 def kill_instance(shop, instance, kill):
     instance.check()
-    instance.kill()
-    if kill.wipes_state:
-        shutil.rmtree(shop.state_dir(instance.name))
+    shop.kill(instance, kill.wipes_state)
     recover(shop, kill, instance.start)
 
 

@@ -48,7 +48,7 @@ def in_streams_group(klamm, scratch, program):
         shop.properties |= STREAMS_PROTOCOL
         java = shop.java("java")
         report_work(shop)
-        for step in (lambda: shop.rust("rust"), java.kill, java.start):
+        for step in (lambda: shop.rust("rust"), lambda: shop.kill(java), java.start):
             step()
             report_work(shop)
         operator_steps.check_running(shop)

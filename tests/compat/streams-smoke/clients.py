@@ -34,7 +34,7 @@ class Clients(StreamsGroup):
     def crash(self, client):
         """Kills and restarts a client, and waits until its new member has replaced the old one."""
         old = self.until("the group is stable", self.members)[client.name].member_id
-        client.kill()
+        self.kill(client)
         client.start()
         self.until(f"{client.name} is back", lambda: self.members()[client.name].member_id != old)
 

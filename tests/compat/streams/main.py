@@ -7,7 +7,6 @@ has to be that of a model.
 """
 
 import os
-import shutil
 import sys
 from collections import Counter
 from pathlib import Path
@@ -46,8 +45,7 @@ def have_all_grown(cluster, instances, before):
 def kill_and_recover(group, victim, broker):
     cluster, instances = group.cluster, group.instances
     before = lengths(cluster)
-    victim.kill()
-    shutil.rmtree(group.state_dir(victim.name))
+    group.kill(victim)
     if broker:
         cluster.kill(broker)
         if len(cluster.nodes) == 1:
