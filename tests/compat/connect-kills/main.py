@@ -98,7 +98,12 @@ def wait_for_progress(pipelines: Pipelines, workers: Sequence[Worker]) -> None:
             worker.process.check()
         return pipelines.have_reached(*inputs)
 
+    # On a busy machine, the source is slower than the full input, so its backlog would grow with each burst.
+    pipelines.writes_slowly = True
     until("all outputs grow", has_progressed, poll_seconds=0.5)
+    pipelines.writes_slowly = False
+    # The next kill must hit connectors that have work.
+    pipelines.wait_for_writes(4)
 
 
 def main() -> None:

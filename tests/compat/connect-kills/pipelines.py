@@ -16,6 +16,7 @@ from waiting import Failure, NotYet, until
 
 TOPIC = "shop.public.orders"
 WRITE_INTERVAL_SECONDS = 0.1
+SLOW_WRITE_INTERVAL_SECONDS = 1
 LINES_PER_WRITE = 20
 # Rows of a COPY share one LSN, and a small `max.batch.size` commits in the middle of a transaction.
 WRITE = "INSERT INTO orders (item) SELECT 'a' FROM generate_series(1, 9);\nCOPY orders (item) FROM stdin;\n" + "b\n" * 11
@@ -26,6 +27,7 @@ class Pipelines:
         self.cluster, self.source, self.target, self.s3 = cluster, source, target, s3
         self.lines, self.copy = scratch / "lines.txt", scratch / "copy.txt"
         self.line_count = 0
+        self.writes_slowly = False
         self.stopped = threading.Event()
 
     def create(self, worker: Worker) -> None:
@@ -48,7 +50,7 @@ class Pipelines:
         worker.put("writer", java | {"connector.class": "FileStreamSink", "file": self.copy, "topics": "lines"})
 
     def write_until_stopped(self) -> None:
-        while not self.stopped.wait(WRITE_INTERVAL_SECONDS):
+        while not self.stopped.wait(SLOW_WRITE_INTERVAL_SECONDS if self.writes_slowly else WRITE_INTERVAL_SECONDS):
             # The database may be down. Its table says what was committed.
             with suppress(Failure):
                 self.source.sql(WRITE)
