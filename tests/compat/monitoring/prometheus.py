@@ -41,7 +41,7 @@ def check_alerts(scratch: Path) -> None:
     """Each fault fires its alert and no other."""
     if not shutil.which("promtool") or not shutil.which("prometheus"):
         raise Failure("install prometheus and promtool, from Debian's package prometheus")
-    expect("tested alerts", list(FAULTS), [rule["alert"] for rule in RULES])
+    expect("tested alerts", sorted(FAULTS), sorted(rule["alert"] for rule in RULES))
     healthy = {name: values for name, values, _ in FAULTS.values()} | {"process_max_fds": "100+0"}
     tests = []
     for alert, (faulty_name, _, faulty_values) in FAULTS.items():
