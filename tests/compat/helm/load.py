@@ -12,15 +12,15 @@ from waiting import expect, until
 
 TOPIC = "orders"
 BURST_RECORDS = 20
-BURST_INTERVAL_SECONDS = 0.02
 
 
 class Load:
     """Writes during its block. Then every record must be acknowledged, and be in the topic once, at its acknowledged offset."""
 
-    def __init__(self, bootstrap: str = BOOTSTRAP, security: Object | None = None) -> None:
+    def __init__(self, bootstrap: str = BOOTSTRAP, security: Object | None = None, records_per_second: int = 1000) -> None:
         self._bootstrap = bootstrap
         self._security = security or {}
+        self._burst_interval_seconds = BURST_RECORDS / records_per_second
         settings = {"acks": "all", "enable.idempotence": True, "reconnect.backoff.max.ms": 500, "log_level": 0}
         self._producer = Producer({"bootstrap.servers": bootstrap} | settings | self._security)
         self._acknowledged: list[tuple[int, int, str]] = []
@@ -49,7 +49,7 @@ class Load:
 
     def _produce(self) -> None:
         numbers = itertools.count()
-        while not self._stop.wait(BURST_INTERVAL_SECONDS):
+        while not self._stop.wait(self._burst_interval_seconds):
             for number in itertools.islice(numbers, BURST_RECORDS):
                 self._producer.produce(TOPIC, bytes(200), str(number), on_delivery=self._record)
             self._producer.poll(0)
