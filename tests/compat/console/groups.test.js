@@ -111,9 +111,10 @@ test("markers and aborted records are not lag, and an open transaction is named"
 });
 
 test("assigned partitions without a commit count as lag", async (t) => {
+  // Commit first, or the chart could keep a sample in which three partitions have no commit.
+  await act("commit", "collecting", "invoices", [RECORD_COUNT]);
   await act("join", "collecting", "invoices", "classic");
   t.after(() => act("leave", "collecting"));
-  await act("commit", "collecting", "invoices", [RECORD_COUNT]);
   const page = await open(t, server, "/groups?filter=collecting");
   const total = ["≤ 1,800", "No commit in 2 partitions"];
   await expectColumns(page, "Groups", ["Lag", "Forecast"], [total]);
