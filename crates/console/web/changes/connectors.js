@@ -19,8 +19,8 @@ export function createConnectorButton() {
 /** @param {import("../components/connector.js").Connector} connector */
 export function connectorButtons(connector) {
   const { name, status } = connector;
-  const control = (/** @type {string} */ label, /** @type {string} */ action) =>
-    changeButton(label, () => ({ request: () => ({ kind: "connector", name, action }) }));
+  const control = (/** @type {string} */ label, /** @type {string} */ action, key = label) =>
+    changeButton(label, () => ({ request: () => ({ kind: "connector", name, action }) }), { key });
   const reset = () => ({ request: () => ({ kind: "resetConnectorOffsets", name }) });
   const deletion = () => ({
     request: () => ({ kind: "deleteConnector", name }),
@@ -29,8 +29,8 @@ export function connectorButtons(connector) {
   return [
     session.canReadRecords && loadingChangeButton("Edit", () => edit(name)),
     ["PAUSED", "STOPPED"].includes(status.state)
-      ? control("Resume", "resume")
-      : control("Pause", "pause"),
+      ? control("Resume", "resume", "toggle")
+      : control("Pause", "pause", "toggle"),
     status.state === "STOPPED" ? changeButton("Reset offsets", reset) : control("Stop", "stop"),
     control("Restart", "restart"),
     hasFailed(connector) && control("Restart failed", "restartFailed"),

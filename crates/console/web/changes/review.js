@@ -57,15 +57,15 @@ const DIFFERENCES = {
 };
 
 /**
- * The button of a change; nothing in a read-only console.
+ * The button of a change; nothing in a read-only console. The label is the button's key, because
+ * an update of the page must not turn the focused button into another change, such as "Delete".
  * @param {string} label
  * @param {() => Change} describe Called for each dialog, so that it starts with fresh fields.
  * @param {Props} [props]
  */
 export function changeButton(label, describe, props) {
-  return (
-    session.canChange && button(label, () => changeDialog({ title: label, ...describe() }), props)
-  );
+  const open = () => changeDialog({ title: label, ...describe() });
+  return session.canChange && button(label, open, { key: label, ...props });
 }
 
 /**
@@ -81,7 +81,7 @@ export function loadingChangeButton(label, load, props) {
       (change) => document.querySelector("dialog") ?? changeDialog({ title: label, ...change }),
       (error) => toast(text(sentence(error.message))),
     );
-  return session.canChange && button(label, open, props);
+  return session.canChange && button(label, open, { key: label, ...props });
 }
 
 /**

@@ -38,7 +38,7 @@ export default (page) => {
     live(page, load, (response) => {
       const hadFocus = actions.matches(":focus-within");
       patch(actions, connectorButtons(response.connector));
-      // "Restart failed" disappears when it succeeds.
+      // A button such as "Restart failed" disappears when its change succeeds.
       if (hadFocus && !actions.matches(":focus-within")) actions.querySelector("button")?.focus();
       return render(response);
     }),
