@@ -4,7 +4,7 @@ import re
 import shlex
 import shutil
 
-from disks import batches, copy, erase, segments
+from disks import batches, copy, erase, log_bytes, segments
 from drill import OFFSETS_LOGS, TOPIC_LOGS
 from node import CLUSTER_ID
 from nodes import IDS
@@ -91,22 +91,20 @@ def partition_metadata(drill):
 
 
 def returning_log_directory(drill):
-    """replacement.md, "Log directories that come back". The operator keeps the older logs."""
+    """replacement.md, "Log directories that come back". The node sets the older logs aside."""
     nodes = drill.nodes
     first, second = nodes.layouts[drill.victim].log_dirs
     nodes.stop(drill.victim)
     nodes.change_layout([drill.victim], log_dirs=(first,))
     nodes.start_in_order([drill.victim])
     nodes.wait_until_recovered()
-    duplicates = [log for log in LOGS if (nodes.folders[drill.victim] / second / log).exists()]
+    returning = nodes.folders[drill.victim] / second
+    outdated = {log: log_bytes(returning / log) for log in LOGS if (returning / log).exists()}
     with drill.downtime() as node:
         nodes.change_layout([node], log_dirs=(first, second))
-        # A broker reads its logs only after it has registered.
-        if drill.is_online:
-            error = nodes.refused_start(node)
-            expect(error, all(log in error for log in duplicates if log in TOPIC_LOGS), True)
-        for log in duplicates:
-            (nodes.folders[node] / first / log).rename(nodes.scratch / log)
+    nodes.wait_until_recovered()
+    strays = {stray.name.split(".")[0]: log_bytes(stray) for stray in returning.glob("*-stray")}
+    expect("the logs that were set aside", strays, {log: data for log, data in outdated.items() if data})
 
 
 def cut_off_records(drill):
