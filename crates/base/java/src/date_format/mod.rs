@@ -110,6 +110,14 @@ mod tests {
     }
 
     #[test]
+    fn huge_weeks_of_a_month_overflow_as_in_java() {
+        let parse = |pattern, text| DateFormat::new(pattern).unwrap().parse(text, NOW_MS).unwrap();
+        assert_eq!(parse("mmF", "123456123456"), -136_247_575_909_680_000);
+        assert_eq!(parse("F", "400000000"), -129_165_173_769_600_000);
+        assert_eq!(parse("W", "400000000"), -129_165_174_115_200_000);
+    }
+
+    #[test]
     fn invalid_patterns_are_rejected() {
         let error = |pattern| DateFormat::new(pattern).unwrap_err().to_string();
         assert_eq!(error("yyyy b"), "Illegal pattern character 'b'");

@@ -66,8 +66,9 @@ impl ParsedFields {
 
     fn day(&self, month_start: MonthStart) -> i64 {
         let day_of_week = self.value(Unit::Weekday, 0);
-        let week = |first_day, unit| week_start(first_day) + 7 * (self.value(unit, 1) - 1);
         let year = self.year();
+        let week_of_year =
+            week_start(month_start(year, 1)) + 7 * (self.value(Unit::WeekOfYear, 1) - 1);
         if self.is_week_date() {
             // Java reads a weekday outside its range as counted from Monday.
             let shift = if (0..7).contains(&day_of_week) {
@@ -75,23 +76,28 @@ impl ParsedFields {
             } else {
                 7 * day_of_week.div_euclid(7) + (day_of_week + 1).rem_euclid(7)
             };
-            return week(month_start(year, 1), Unit::WeekOfYear) + shift;
+            return week_of_year + shift;
         }
         let month = self.value(Unit::Month, 1);
+        let first_day = month_start(year, month);
+        // Java counts the days within a month in 32 bits, which wrap on overflow.
+        let wrapped = |days: i64| i64::from(days as i32);
         match self.deciding_unit() {
             unit @ Unit::DayOfYear => month_start(year, 1) + self.value(unit, 1) - 1,
-            unit @ Unit::WeekOfYear => week(month_start(year, 1), unit) + day_of_week.rem_euclid(7),
+            Unit::WeekOfYear => week_of_year + day_of_week.rem_euclid(7),
             unit @ Unit::WeekOfMonth => {
-                week(month_start(year, month), unit) + day_of_week.rem_euclid(7)
+                let days = wrapped(7 * (self.value(unit, 1) - 1));
+                week_start(first_day) + days + day_of_week.rem_euclid(7)
             }
             unit @ Unit::WeekdayInMonth => {
-                let earliest = match self.value(unit, 1) {
-                    from_end @ ..0 => month_start(year, month + 1) + 7 * from_end,
-                    ordinal => month_start(year, month) + 7 * (ordinal - 1),
+                let days_to_week_end = match self.value(unit, 1) {
+                    from_end @ ..0 => month_start(year, month + 1) - first_day + 7 * (from_end + 1),
+                    ordinal => 7 * ordinal,
                 };
+                let earliest = first_day + wrapped(days_to_week_end) - 7;
                 earliest + (day_of_week - weekday(earliest)).rem_euclid(7)
             }
-            unit => month_start(year, month) + self.value(unit, 1) - 1,
+            unit => first_day + self.value(unit, 1) - 1,
         }
     }
 
