@@ -70,14 +70,6 @@ impl Socket {
         }
         polled
     }
-
-    /// Runs an `operation` that does not wait.
-    pub(crate) fn with<T>(
-        &self,
-        operation: impl FnOnce(&TcpStream) -> io::Result<T>,
-    ) -> io::Result<T> {
-        operation(lock(&self.0).stream.as_ref().ok_or(ErrorKind::NotConnected)?)
-    }
 }
 
 impl AsyncRead for Reader {

@@ -19,6 +19,7 @@ use rustix::io::{ReadWriteFlags, preadv2};
 use std::fs;
 use std::future::poll_fn;
 use std::io::{self, IoSliceMut};
+use std::task::{Context, Poll, Waker};
 use tokio::io::Interest;
 
 /// The maximum number of bytes that one call sends. The limit is small, so that a few probes cover
@@ -40,17 +41,19 @@ pub(crate) async fn send_file(stream: &mut Writer, slice: &FileSlice) -> io::Res
             socket.poll(Half::Writing, context, |tcp, context| tcp.poll_write_ready(context))
         })
         .await?;
-        let (mut position, mut sent) = (slice.position, None);
+        let (mut position, mut sent) = (slice.position, Poll::Pending);
         let mut send_if_cached = || {
             if is_cached(&file, position, size) {
-                sent = Some(socket.with(|tcp| {
-                    let send = || Ok(sendfile(tcp, &*file, Some(&mut position), size)?);
-                    tcp.try_io(Interest::WRITABLE, send)
-                }));
+                // The call never waits, so it needs no waker.
+                let context = &mut Context::from_waker(Waker::noop());
+                sent = socket.poll(Half::Writing, context, |tcp, _| {
+                    let send = || Ok(sendfile(&*tcp, &*file, Some(&mut position), size)?);
+                    Poll::Ready(tcp.try_io(Interest::WRITABLE, send))
+                });
             }
         };
         slice.source.run_read(size, &mut send_if_cached).await;
-        let Some(sent) = sent else {
+        let Poll::Ready(sent) = sent else {
             return send_copy(stream, slice).await;
         };
         match sent {
