@@ -68,7 +68,7 @@ impl ParsedFields {
         let day_of_week = self.value(Unit::Weekday, 0);
         let year = self.year();
         let week_of_year =
-            week_start(month_start(year, 1)) + 7 * (self.value(Unit::WeekOfYear, 1) - 1);
+            || week_start(month_start(year, 1)) + 7 * (self.value(Unit::WeekOfYear, 1) - 1);
         if self.is_week_date() {
             // Java reads a weekday outside its range as counted from Monday.
             let shift = if (0..7).contains(&day_of_week) {
@@ -76,7 +76,7 @@ impl ParsedFields {
             } else {
                 7 * day_of_week.div_euclid(7) + (day_of_week + 1).rem_euclid(7)
             };
-            return week_of_year + shift;
+            return week_of_year() + shift;
         }
         let month = self.value(Unit::Month, 1);
         let first_day = month_start(year, month);
@@ -84,7 +84,7 @@ impl ParsedFields {
         let wrapped = |days: i64| i64::from(days as i32);
         match self.deciding_unit() {
             unit @ Unit::DayOfYear => month_start(year, 1) + self.value(unit, 1) - 1,
-            Unit::WeekOfYear => week_of_year + day_of_week.rem_euclid(7),
+            Unit::WeekOfYear => week_of_year() + day_of_week.rem_euclid(7),
             unit @ Unit::WeekOfMonth => {
                 let days = wrapped(7 * (self.value(unit, 1) - 1));
                 week_start(first_day) + days + day_of_week.rem_euclid(7)
