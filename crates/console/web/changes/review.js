@@ -57,15 +57,13 @@ const DIFFERENCES = {
 };
 
 /**
- * The button of a change; nothing in a read-only console. The label is the button's key, because
- * an update of the page must not turn the focused button into another change, such as "Delete".
+ * The button of a change; nothing in a read-only console.
  * @param {string} label
  * @param {() => Change} describe Called for each dialog, so that it starts with fresh fields.
  * @param {Props} [props]
  */
 export function changeButton(label, describe, props) {
-  const open = () => changeDialog({ title: label, ...describe() });
-  return session.canChange && button(label, open, { key: label, ...props });
+  return dialogButton(label, () => changeDialog({ title: label, ...describe() }), props);
 }
 
 /**
@@ -81,6 +79,17 @@ export function loadingChangeButton(label, load, props) {
       (change) => document.querySelector("dialog") ?? changeDialog({ title: label, ...change }),
       (error) => toast(text(sentence(error.message))),
     );
+  return dialogButton(label, open, props);
+}
+
+/**
+ * The label is the button's key, because an update of the page must not turn the focused button
+ * into another change, such as "Delete".
+ * @param {string} label
+ * @param {() => unknown} open
+ * @param {Props} [props]
+ */
+function dialogButton(label, open, props) {
   return session.canChange && button(label, open, { key: label, ...props });
 }
 
