@@ -4,11 +4,13 @@ import re
 import shlex
 import shutil
 
+from confluent_kafka import Producer
+
 from disks import batches, copy, erase, log_bytes, segments
 from drill import OFFSETS_LOGS, TOPIC_LOGS
 from node import CLUSTER_ID
 from nodes import IDS
-from waiting import expect
+from waiting import SECONDS_MAX, expect
 
 LOGS = TOPIC_LOGS + OFFSETS_LOGS
 DERIVED_FILES = ("*.index", "*.timeindex", "*.txnindex", "*.snapshot", "leader-epoch-checkpoint")
@@ -105,6 +107,39 @@ def returning_log_directory(drill):
     nodes.wait_until_recovered()
     strays = {stray.name.split(".")[0]: log_bytes(stray) for stray in returning.glob("*-stray")}
     expect("the logs that were set aside", strays, {log: data for log, data in outdated.items() if data})
+
+
+def returning_only_replica(drill):
+    """replacement.md, "Log directories that come back". The operator keeps the older log."""
+    nodes, node, topic = drill.nodes, drill.victim, "unreplicated"
+    log_dirs, log = nodes.layouts[node].log_dirs, f"{topic}-0"
+
+    def values():
+        return [record.value for record in drill.read(topic)]
+
+    def write(value):
+        nodes.wait_until_recovered()
+        producer = Producer({"bootstrap.servers": nodes.addresses("PLAINTEXT")})
+        producer.produce(topic, value)
+        producer.flush(SECONDS_MAX)
+        expect("the records", values(), [value])
+        return nodes.partition_dir(node, log)
+
+    nodes.create_topic(topic, [[node]])
+    older = write("older")
+    nodes.stop(node)
+    nodes.change_layout([node], log_dirs=tuple(set(log_dirs) - {older.parent.name}))
+    nodes.start_in_order([node])
+    newer = write("newer")
+    nodes.stop(node)
+    nodes.change_layout([node], log_dirs=log_dirs)
+    stored = [log_bytes(older), log_bytes(newer)]
+    error = nodes.refused_start(node)
+    expect(error, f"{log} is in" in error, True)
+    expect("the logs after the refused start", [log_bytes(older), log_bytes(newer)], stored)
+    newer.rename(nodes.scratch / log)
+    nodes.start_in_order([node])
+    expect("the kept records", values(), ["older"])
 
 
 def cut_off_records(drill):

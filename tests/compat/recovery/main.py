@@ -84,6 +84,7 @@ PROCEDURES = [
     (files.restored_partition, [DYNAMIC], ["active", *ORDERS]),
     (files.partition_metadata, [DYNAMIC], ["active", *ORDERS]),
     (files.returning_log_directory, [TWO_DATA_DISKS], ["active", *ORDERS]),
+    (files.returning_only_replica, [TWO_DATA_DISKS], ONLINE),
     (files.cut_off_records, [DYNAMIC], ["active", *ORDERS]),
 ]
 CASES = {
