@@ -67,7 +67,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   compat record-counts [--record]
                            check or store the allocations and system calls per record; needs strace
   bench [--rounds N] [--kafka-rounds N] [--stall-repeats N] [--only SCENARIO,...] [--quick]
-        [--page] [--program PATH [--commit ID]] [--null PATH]
+        [--page [--all]] [--program PATH [--commit ID]] [--null PATH]
         [txn | cluster | rates | neighbors | failover | tls | acls | client | streams | connect]
         [zookeeper | console | groups | growth | schemas | tiered | --slow-disk | --scale]
         [balance | --recovery | --build | --again]

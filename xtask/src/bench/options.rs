@@ -162,8 +162,8 @@ pub(super) struct Options {
     pub(super) commit: Option<String>,
     /// A build of the null server that is measured in place of this tree's.
     pub(super) null: Option<PathBuf>,
-    /// Whether Apache Kafka and the null server take part without an option of their own.
-    has_references: bool,
+    /// Whether `--all` adds Apache Kafka and the null server to a run that would omit them.
+    has_all_servers: bool,
     pub(super) rounds: u32,
     /// The number of rounds in which Apache Kafka is measured too; by default all.
     pub(super) kafka_rounds: u32,
@@ -183,7 +183,7 @@ impl Options {
             program: None,
             commit: None,
             null: None,
-            has_references: false,
+            has_all_servers: false,
             rounds: 5,
             kafka_rounds: u32::MAX,
             only: None,
@@ -207,7 +207,7 @@ impl Options {
                 "--program" => options.program = Some(value()?.into()),
                 "--commit" => options.commit = Some(value()?.clone()),
                 "--null" => options.null = Some(value()?.into()),
-                "--all" => options.has_references = true,
+                "--all" => options.has_all_servers = true,
                 "growth" => options.choose(Chosen::Growth)?,
                 "tls" => options.choose(Chosen::Tls)?,
                 "acls" => options.choose(Chosen::Acls)?,
@@ -233,9 +233,8 @@ impl Options {
                 other => bail!("read arguments: `{other}` is unknown"),
             }
         }
-        options.has_references |= options.beside.is_none() || options.writes_page;
-        options.kafka_rounds =
-            kafka_rounds.unwrap_or(if options.has_references { u32::MAX } else { 0 });
+        let has_kafka = options.has_all_servers || options.beside.is_none() || options.writes_page;
+        options.kafka_rounds = kafka_rounds.unwrap_or(if has_kafka { u32::MAX } else { 0 });
         options.size.stall_repeats = stall_repeats.unwrap_or(options.size.stall_repeats);
         options.rounds = rounds.unwrap_or_else(|| options.usual_rounds());
         ensure!(options.rounds > 0, "read --rounds: at least one is needed");
@@ -325,11 +324,15 @@ impl Options {
     pub(super) fn servers(&self) -> Vec<Server> {
         let has_kafka = !matches!(self.chosen, Chosen::Clients | Chosen::Console);
         let has_null = matches!(self.chosen, Chosen::Rounds | Chosen::Cluster | Chosen::Rates);
+        // No page shows the null server, so a run for the pages saves its time.
+        let wants_null = self.has_all_servers
+            || self.null.is_some()
+            || (self.beside.is_none() && !self.writes_page);
         let servers = [
             (has_kafka && self.kafka_rounds > 0).then_some(Server::Kafka),
             Some(Server::Klamm),
             self.beside.is_some().then_some(Server::Beside),
-            (has_null && (self.has_references || self.null.is_some())).then_some(Server::Null),
+            (has_null && wants_null).then_some(Server::Null),
         ];
         servers.into_iter().flatten().collect()
     }
@@ -383,13 +386,15 @@ mod tests {
     }
 
     #[test]
-    fn kafka_and_the_null_server_join_another_build_on_request_and_for_the_page() {
+    fn the_options_decide_whether_kafka_and_the_null_server_take_part() {
         use Server::{Beside, Kafka, Klamm, Null};
         let servers = |line| read(line).unwrap().servers();
         assert_eq!(servers("cluster"), [Kafka, Klamm, Null]);
         assert_eq!(servers("cluster --beside a --program b"), [Klamm, Beside]);
         assert_eq!(servers("cluster --beside a --null b"), [Klamm, Beside, Null]);
-        assert_eq!(servers("rates --beside a --page"), [Kafka, Klamm, Beside, Null]);
+        assert_eq!(servers("rates --beside a --page"), [Kafka, Klamm, Beside]);
+        assert_eq!(servers("cluster --page"), [Kafka, Klamm]);
+        assert_eq!(servers("cluster --page --all"), [Kafka, Klamm, Null]);
         assert_eq!(servers("txn --beside a --all"), [Kafka, Klamm, Beside]);
         assert_eq!(servers("acls --beside a --kafka-rounds 1"), [Kafka, Klamm, Beside]);
         assert_eq!(servers("streams --beside a"), [Klamm, Beside]);
