@@ -1,8 +1,15 @@
 """Measures the balancer, for `cargo xtask bench balance`.
 
 Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS PLANNER. PLANNER is the program of
-this folder. Prints the figures as a JSON object. docs/performance/balancing.md describes the
-scenarios at their full size.
+this folder. Prints the figures as a JSON object.
+
+docs/performance/balancing.md describes `join` and `plan`. At the full size:
+- `optimum` balances 200 clusters of 3 to 6 brokers and 6 to 32 partitions; see optimum.py.
+- `drain` moves 18 of the 72 replicas of a topic with 3 GB. Klamm uses its default throttle, and
+  Kafka has none. Meanwhile, librdkafka sends 500 records/s with `acks=all`. A latency runs from the
+  time when a record was due until its acknowledgement.
+- `idle` is the CPU time of three brokers with 10,000 empty partitions, less their CPU time in mode
+  `off`. Its minute has two surveys, but not the further planning that runs every five minutes.
 
 Invariant: Klamm and Kafka begin each scenario with the same replicas on the same brokers.
 """

@@ -7,6 +7,7 @@ Kafka's worker has the serial collector and `plugin.discovery=service_load`. At 
 - `start` times the second start of the process, and reads the memory of the idle worker 15 s later.
 - `files` and `java` copy 2,000,000 lines of 100 bytes, with `JsonConverter` and schemas.
 - `postgres` captures backlogs of 100,000 inserts in transactions of 100, and then 100 single-row commits per second.
+  Kafka's worker runs Debezium with its default `poll.interval.ms=500`. A latency runs from the insert until a consumer has the record.
 """
 
 import filecmp

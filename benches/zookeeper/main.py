@@ -4,7 +4,8 @@ Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO ZNODES SECONDS LOAD. `kafka` sta
 the program of this folder, and SECONDS is not used. Prints the figures as a JSON object.
 
 Znodes have 100 bytes. At the full size, `read` and `write` use 10,000 znodes, and `tree` overwrites a million. A write
-counts as during a snapshot if any server is writing a snapshot when the write starts.
+counts as during a snapshot if any server is writing a snapshot when the write starts. The client of `failover` is kazoo, which
+reconnects after 10 ms. ZooKeeper's Java client waits up to a second longer.
 """
 
 import json

@@ -10,6 +10,7 @@ mod headline;
 mod published;
 pub(super) mod rows;
 
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
 use std::path::Path;
@@ -95,10 +96,7 @@ fn block(name: &str, results: &Results) -> Result<String> {
     match name {
         "build-times" => build_times::table(results),
         "client" => Ok(libraries(results)),
-        "machine" => {
-            let facts = results.facts().iter().map(|(name, value)| format!("- {name}: {value}\n"));
-            Ok(facts.collect())
-        }
+        "machine" => Ok(machine(results)),
         "readme" => {
             Ok(format!("{}\n{}", headline::table(results)?, build_times::sentence(results)?))
         }
@@ -110,21 +108,30 @@ fn block(name: &str, results: &Results) -> Result<String> {
     }
 }
 
-/// A table of the manual. Only the first row of a workload names it and its commit.
+/// Lists the facts about the machine, and every commit that a published workload comes from.
+fn machine(results: &Results) -> String {
+    let workloads = PUBLISHED.iter().flat_map(|table| table.workloads).map(|workload| workload.0);
+    let scenarios = workloads.chain(CLIENT.iter().map(|workload| workload.0));
+    let mut commits = BTreeSet::new();
+    commits.extend(scenarios.filter_map(|scenario| results.commit(scenario)));
+    let facts = results.facts().iter().map(|(name, value)| format!("- {name}: {value}\n"));
+    format!("{}- commit: {}\n", String::from_iter(facts), Vec::from_iter(commits).join(", "))
+}
+
+/// A table of the manual. Only the first row of a workload has its description.
 fn medians(results: &Results, table: &Table) -> String {
-    let line = |cells: [&str; 5]| shown(cells, [true, true, table.peer.is_some(), true, true]);
-    let mut text = line(["workload", "figure", table.peer.unwrap_or_default(), "Klamm", "commit"]);
-    text.push_str(&line(["---"; 5]));
+    let line = |cells: [&str; 4]| shown(cells, [true, true, table.peer.is_some(), true]);
+    let mut text = line(["workload", "figure", table.peer.unwrap_or_default(), "Klamm"]);
+    text.push_str(&line(["---"; 4]));
     for &(scenario, description, rows) in table.workloads {
         // The column is for one product, so it omits the figures of any other baseline.
         let has_peer = table.peer != Some("Kafka") || baseline(scenario) == "Kafka";
-        let mut first = Some((description, commit(results, scenario)));
+        let mut first = Some(description);
         for &(measure, title, decimals) in rows {
             let summary = |server: Server| results.summary(scenario, server.name(), measure);
             let theirs = median(summary(Server::Kafka).filter(|_| has_peer), decimals);
             let ours = median(summary(Server::Klamm), decimals);
-            let (description, commit) = first.take().unwrap_or_default();
-            text.push_str(&line([description, title, &theirs, &ours, commit]));
+            text.push_str(&line([first.take().unwrap_or_default(), title, &theirs, &ours]));
         }
     }
     text
@@ -132,19 +139,15 @@ fn medians(results: &Results, table: &Table) -> String {
 
 /// The manual's table of the client libraries.
 fn libraries(results: &Results) -> String {
-    let line = |cells: [&str; 5]| shown(cells, [true; 5]);
-    let mut text = line(["workload", "rdkafka", "franz-go", "`klamm-client`", "commit"]);
-    text.push_str(&line(["---"; 5]));
+    let line = |cells: [&str; 4]| shown(cells, [true; 4]);
+    let mut text = line(["workload", "rdkafka", "franz-go", "`klamm-client`"]);
+    text.push_str(&line(["---"; 4]));
     for &(scenario, description) in CLIENT {
         let [rdkafka, franz_go, ours] = [RDKAFKA, FRANZ_GO, KLAMM_CLIENT]
             .map(|library| median(results.summary(scenario, Server::Klamm.name(), library), 0));
-        text.push_str(&line([description, &rdkafka, &franz_go, &ours, commit(results, scenario)]));
+        text.push_str(&line([description, &rdkafka, &franz_go, &ours]));
     }
     text
-}
-
-fn commit<'a>(results: &'a Results, scenario: &str) -> &'a str {
-    results.commit(scenario).filter(|commit| *commit != NO_COMMIT).unwrap_or("unknown")
 }
 
 /// The median, with commas between the thousands.
@@ -159,7 +162,7 @@ fn median(summary: Option<Summary>, decimals: usize) -> String {
 }
 
 /// A line of a table, without the cells that are not shown.
-fn shown(cells: [&str; 5], are_shown: [bool; 5]) -> String {
+fn shown<const N: usize>(cells: [&str; N], are_shown: [bool; N]) -> String {
     let cells = cells.into_iter().zip(are_shown).filter(|cell| cell.1).map(|cell| cell.0);
     format!("| {} |\n", Vec::from_iter(cells).join(" | "))
 }

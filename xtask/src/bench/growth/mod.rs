@@ -8,7 +8,8 @@
 //!   mostly shows how much of its heap it has touched.
 //! - A point fails if the server exits, returns a fatal error or 20 s of retriable errors, does not
 //!   respond on a new connection within 5 s, or needs over five minutes.
-//! - The stored results were measured with an open-file limit of 20,000.
+//! - The stored results were measured with an open-file limit of 20,000. Kafka keeps a file open
+//!   for each partition, so that limit ends its curve of partitions.
 //!
 //! Invariant: a point that fails ends its curve, and the next curve gets a new node.
 

@@ -5,7 +5,6 @@ use std::fmt::Write as _;
 
 use anyhow::{Context, Result};
 
-use super::commit;
 use crate::bench::results::Results;
 use crate::bench::servers::Server;
 
@@ -33,7 +32,7 @@ pub(super) fn table(results: &Results) -> Result<String> {
         {
             write!(text, ", {percent:.0} %")?;
         }
-        writeln!(text, " | {budget} | {} |", commit(results, scenario))?;
+        writeln!(text, " | {budget} | {} |", results.commit(scenario).unwrap_or_default())?;
     }
     Ok(text)
 }

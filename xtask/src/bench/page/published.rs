@@ -3,6 +3,8 @@
 //! A figure belongs here if a user would choose a product or size a cluster by it, whether or not
 //! Klamm is ahead. The terminal shows all other figures; see [`super::rows`].
 //!
+//! Each release measures all of these figures again on one machine, which takes about two hours.
+//!
 //! Invariant: no figure is in two tables.
 
 use super::rows::Row;
@@ -76,7 +78,6 @@ const SIZING: &[Workload] = &[
         "three brokers receive and replicate records at full speed",
         &[CPU_PER_GB, THROUGHPUT, MEMORY],
     ),
-    ("cluster-catch-up", "a restarted broker copies the 5 GB that it missed", &[THROUGHPUT]),
     (
         "partitions",
         "one node has restarted with 10,000 empty partitions",
@@ -86,22 +87,12 @@ const SIZING: &[Workload] = &[
 
 const BROKER: &[Workload] = &[
     ("consume", "one consumer reads from the page cache", &[CPU_PER_GB, THROUGHPUT]),
-    ("tls-produce", "one producer writes over TLS", &[CPU_PER_GB]),
-    ("tls-consume", "one consumer reads over TLS", &[CPU_PER_GB]),
     (
         "transactions",
         "four producers commit transactions of 100 records",
         &[("per_s", "transactions/s", 0), ("commit_p99_ms", "p99 of the commit, ms", 1)],
     ),
     ("cold", "2,000 records/s, while another consumer reads old records from disk", &[P99]),
-    (
-        "slow-disk",
-        "2,000 records/s, while the disk of other partitions takes 200 ms per write",
-        &[P99],
-    ),
-    ("spread", "1,000 records/s, spread over 3,000 partitions", &[P99]),
-    ("growth-connections", "10,000 producers are connected", &[("mib_10000", "memory, MiB", 0)]),
-    ("growth-partitions", "100,000 partitions hold records", &[("mib_100000", "memory, MiB", 0)]),
     ("partitions", "10,000 partitions are created", &[("create_s", "time, s", 1)]),
     (
         "recovery",
@@ -111,17 +102,12 @@ const BROKER: &[Workload] = &[
 ];
 
 const CLUSTER: &[Workload] = &[
-    ("small-records", "records of 100 bytes at full speed", &[CPU_PER_GB, THROUGHPUT]),
-    ("many-producers", "1,000 producers each send one record at a time", &[RATE]),
-    ("flush", "100 producers each send one record at a time, with `flush.messages=1`", &[RATE]),
     ("cluster-latency", "1,000 records/s", &[P99]),
-    ("cluster-catch-up", "1,000 records/s, while a restarted broker catches up", &[P99]),
     ("neighbor-none", "a quiet topic with 500 records/s", &[P99]),
     ("neighbor-creates", "the same, while topics of 300 partitions are created", &[P99]),
     ("neighbor-deletes", "the same, while those topics are deleted", &[P99]),
     ("neighbor-produces", "the same, while another producer sends at full speed", &[P99]),
     ("neighbor-consumes", "the same, while another consumer reads history", &[P99]),
-    ("sustained", "20,000 records/s for ten minutes", &[P99, ("max_ms", "highest latency, ms", 0)]),
     ("failover-restart", "the nodes are restarted one after the other", &[WAIT]),
     ("failover-kill", "the node with the active controller is killed", &[WAIT]),
     ("failover-suspend", "a node without the active controller hangs", &[WAIT]),
@@ -135,34 +121,9 @@ const BALANCING: &[Workload] = &[
         &[("copied_gib", "copied, GiB", 0), ("share_gib", "on the new broker afterward, GiB", 0)],
     ),
     (
-        "balance-optimum",
-        "200 small random clusters are balanced",
-        &[
-            ("mean_ratio", "copied bytes relative to the optimum, mean", 2),
-            ("max_ratio", "the same for the worst cluster", 2),
-        ],
-    ),
-    (
         "balance-plan",
         "a plan for 100 brokers and 200,000 partitions",
         &[("seconds", "time, s", 1), ("growth", "time relative to 20,000 partitions", 1), RESIDENT],
-    ),
-    (
-        "balance-drain",
-        "one of four brokers is drained under load",
-        &[
-            ("seconds", "time, s", 1),
-            ("quiet_p99_ms", "p99 of the acknowledgement before the drain, ms", 1),
-            ("p99_ms", "the same during the drain, ms", 1),
-        ],
-    ),
-    (
-        "balance-idle",
-        "the balancer watches 10,000 idle partitions",
-        &[
-            ("heal_percent", "CPU in mode `heal`, % of a core", 2),
-            ("continuous_percent", "CPU in mode `continuous`, % of a core", 2),
-        ],
     ),
 ];
 
@@ -172,30 +133,16 @@ const GROUPS: &[Workload] = &[
         "four share consumers read a backlog in whole batches",
         &[RATE, CPU_PER_RECORD],
     ),
-    ("groups-single", "eight share consumers fetch one record at a time from three nodes", &[RATE]),
     ("groups-latency", "four share consumers receive 2,000 records/s", &[P99]),
-    (
-        "groups-failover",
-        "each of three nodes is killed in turn",
-        &[("max_ms", "longest gap in deliveries, ms", 0)],
-    ),
-    (
-        "groups-streams",
-        "500 members of a streams group join at once",
-        &[("settle_s", "time until 5,000 tasks are assigned, s", 1)],
-    ),
 ];
 
 const STREAMS: &[Workload] = &[
     ("streams-words", "count the words in records of ten words", &[PER_CPU_SECOND, RESIDENT]),
     ("streams-windows", "count by key in windows, with exactly-once", &[PER_CPU_SECOND]),
-    ("streams-join", "left join of two streams", &[PER_CPU_SECOND]),
-    ("streams-latency", "1,000 records/s with exactly-once and a commit every 10 ms", &[P99]),
-    ("streams-restore", "restore 2 GB of state from the changelog", &[("seconds", "time, s", 1)]),
     (
         "streams-large",
         "update random keys in 10 GB of state, with 512 MB of memory",
-        &[("per_s", "updates/s", 0)],
+        &[("per_s", "updates/s", 0), ("per_cpu_s", "updates per CPU second", 0)],
     ),
 ];
 
@@ -214,14 +161,6 @@ const CONNECT: &[Workload] = &[
         "connect-java",
         "Java's file connectors make the same copy in both workers",
         &[RATE, RESIDENT],
-    ),
-    (
-        "connect-postgres",
-        "capture changes from PostgreSQL",
-        &[
-            ("per_s", "changes/s from a backlog", 0),
-            ("p99_ms", "p99 latency at 100 commits/s, ms", 1),
-        ],
     ),
 ];
 
@@ -247,11 +186,6 @@ const SCHEMAS: &[Workload] = &[
          library",
         &[("write_ns", "time to encode, ns", 0), ("read_ns", "time to decode, ns", 0)],
     ),
-    (
-        "schemas-checks",
-        "a broker validates schema ids; the reference is a broker that does not",
-        &[CPU_PER_RECORD],
-    ),
 ];
 
 const TIERED_STORAGE: &[Workload] = &[
@@ -263,16 +197,6 @@ const TIERED_STORAGE: &[Workload] = &[
             ("read_cpu_s_per_gb", "CPU per GB consumed, s", 2),
             ("peak_mib", "resident memory, MiB", 0),
         ],
-    ),
-    (
-        "tiered-s3",
-        "one consumer reads from an S3 server that adds 50 ms to each request",
-        &[THROUGHPUT, ("requests_per_gib", "S3 requests per GiB", 0)],
-    ),
-    (
-        "tiered-restart",
-        "restart with a million remote segments",
-        &[("first_s", "time to the first remote read, s", 1), RESIDENT],
     ),
     (
         "tiered-live",
@@ -296,37 +220,14 @@ const ZOOKEEPER: &[Workload] = &[
         "100 sessions each write one znode at a time",
         &[("per_s", "writes/s", 0), ("cpu_us", "CPU per write, µs", 0)],
     ),
-    (
-        "zookeeper-tree",
-        "the ensemble holds a million znodes",
-        &[
-            ("p99_ms", "p99 of a write with 1,000 writers, ms", 0),
-            ("resident_mib", "resident memory per server after a restart, MiB", 0),
-        ],
-    ),
-    (
-        "zookeeper-failover",
-        "the leader is killed",
-        &[("median_ms", "gap between two writes, ms", 0)],
-    ),
 ];
 
-const CONSOLE: &[Workload] = &[
-    (
-        "console-large",
-        "browse a cluster with 10,000 partitions and 10,000 groups",
-        &[
-            ("overview_ms", "time to load the overview, ms", 0),
-            ("list_ms", "time to show the slowest list, ms", 0),
-            ("resident_mib", "resident memory with ten open tabs, MiB", 0),
-        ],
-    ),
-    (
-        "console-records",
-        "search 1 GB of JSON records in the page cache",
-        &[
-            ("text_s", "time for a text search, s", 1),
-            ("json_s", "time for a filter on a JSON field, s", 1),
-        ],
-    ),
-];
+const CONSOLE: &[Workload] = &[(
+    "console-large",
+    "browse a cluster with 10,000 partitions and 10,000 groups",
+    &[
+        ("overview_ms", "time to load the overview, ms", 0),
+        ("list_ms", "time to show the slowest list, ms", 0),
+        ("resident_mib", "resident memory with ten open tabs, MiB", 0),
+    ],
+)];

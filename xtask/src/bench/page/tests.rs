@@ -1,7 +1,5 @@
 //! Tables of made-up results, and the pages of this tree.
 
-use std::collections::BTreeSet;
-
 use super::published::Workload;
 use super::*;
 use crate::bench::RESULTS;
@@ -41,19 +39,27 @@ fn each_published_figure_was_measured_and_is_in_one_table() {
 #[test]
 fn a_block_is_replaced_and_the_text_around_it_stays() {
     let page = "before\n<!-- generated: machine -->\nold\n<!-- end -->\nafter\n";
-    let results = Results::from_text("#\tcores\t2\n").unwrap();
-    assert_eq!(fill(page, &results).unwrap(), page.replace("old", "- cores: 2"));
+    let results = Results::from_text(&format!("#\tcores\t2\n{PRODUCE}")).unwrap();
+    let expected = page.replace("old", "- cores: 2\n- commit: 0123abcd");
+    assert_eq!(fill(page, &results).unwrap(), expected);
 }
 
 #[test]
-fn a_published_workload_has_its_description_and_commit_in_its_first_row() {
+fn the_machine_lists_the_commits_of_published_workloads_only() {
+    let other = |scenario, commit| PRODUCE.replace("produce", scenario).replace("0123abcd", commit);
+    let text = [PRODUCE, &other("latency", "4567cdef"), &other("unpublished", "89abcdef")].concat();
+    assert_eq!(machine(&Results::from_text(&text).unwrap()), "- commit: 0123abcd, 4567cdef\n");
+}
+
+#[test]
+fn a_published_workload_has_its_description_in_its_first_row() {
     let workloads: &[Workload] =
         &[("produce", "write", &[("cpu_s_per_gb", "CPU", 2), ("other", "rate", 0)])];
     let table = Table { name: "", peer: Some("Kafka"), workloads };
-    let expected = "| workload | figure | Kafka | Klamm | commit |\n\
-        | --- | --- | --- | --- | --- |\n\
-        | write | CPU | 3.00 | 0.75 | 0123abcd |\n\
-        |  | rate | - | - |  |\n";
+    let expected = "| workload | figure | Kafka | Klamm |\n\
+        | --- | --- | --- | --- |\n\
+        | write | CPU | 3.00 | 0.75 |\n\
+        |  | rate | - | - |\n";
     assert_eq!(medians(&Results::from_text(PRODUCE).unwrap(), &table), expected);
 }
 
