@@ -17,7 +17,7 @@ use super::rates::SHORT_RETENTION;
 use crate::bench::load::Load;
 use crate::bench::servers::Server;
 use crate::bench::traffic::{self, PARTITIONS};
-use crate::bench::{Bench, Figure};
+use crate::bench::{Bench, Figure, probe};
 use crate::launcher::BROKERS;
 
 const QUIET_RATE: u32 = 500;
@@ -29,43 +29,57 @@ const CHANGE_PAUSE: Duration = Duration::from_secs(1);
 const STEP_RECORDS: u64 = 200_000;
 
 pub(super) fn alone(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    let visit = start(bench, server, &Setup::PLAIN)?;
-    Ok(traffic::delays(&visit.rate(QUIET_RATE).run()?))
+    in_new_cluster(bench, server, &Setup::PLAIN, |visit| {
+        Ok(traffic::delays(&visit.rate(QUIET_RATE).run()?))
+    })
 }
 
 pub(super) fn creating(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    beside(&start(bench, server, &Setup::PLAIN)?, CHANGE_PAUSE, create)
+    in_new_cluster(bench, server, &Setup::PLAIN, |visit| beside(visit, CHANGE_PAUSE, create))
 }
 
 pub(super) fn deleting(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    let visit = start(bench, server, &Setup::PLAIN)?;
-    let rate = visit.rate(QUIET_RATE);
-    // The pauses limit the number of steps. The extra topics cover the start of the client.
-    let topic_count = rate.warm_up_seconds + rate.seconds + 3;
-    (0..topic_count).try_for_each(|step| create(visit.load, step))?;
-    beside(&visit, CHANGE_PAUSE, |load, step| load.delete(&format!("{OTHER_TOPIC}-{step}")))
+    in_new_cluster(bench, server, &Setup::PLAIN, |visit| {
+        let rate = visit.rate(QUIET_RATE);
+        // The pauses limit the number of steps. The extra topics cover the start of the client.
+        let topic_count = rate.warm_up_seconds + rate.seconds + 3;
+        (0..topic_count).try_for_each(|step| create(visit.load, step))?;
+        beside(visit, CHANGE_PAUSE, |load, step| load.delete(&format!("{OTHER_TOPIC}-{step}")))
+    })
 }
 
 pub(super) fn producing(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    let visit = start(bench, server, &Setup { properties: SHORT_RETENTION, ..Setup::PLAIN })?;
-    visit.load.create(OTHER_TOPIC, PARTITIONS)?;
-    beside(&visit, Duration::ZERO, |load, _| {
-        load.produce(OTHER_TOPIC, STEP_RECORDS, "all").map(drop)
+    let setup = Setup { properties: SHORT_RETENTION, ..Setup::PLAIN };
+    in_new_cluster(bench, server, &setup, |visit| {
+        visit.load.create(OTHER_TOPIC, PARTITIONS)?;
+        beside(visit, Duration::ZERO, |load, _| {
+            load.produce(OTHER_TOPIC, STEP_RECORDS, "all").map(drop)
+        })
     })
 }
 
 pub(super) fn consuming(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    let visit = start(bench, server, &Setup::PLAIN)?;
-    visit.load.create(OTHER_TOPIC, PARTITIONS)?;
-    visit.load.produce(OTHER_TOPIC, STEP_RECORDS, "all")?;
-    visit.cluster.sync_logs(OTHER_TOPIC)?;
-    beside(&visit, Duration::ZERO, |load, _| load.consume(OTHER_TOPIC, STEP_RECORDS).map(drop))
+    in_new_cluster(bench, server, &Setup::PLAIN, |visit| {
+        visit.load.create(OTHER_TOPIC, PARTITIONS)?;
+        visit.load.produce(OTHER_TOPIC, STEP_RECORDS, "all")?;
+        visit.cluster.sync_logs(OTHER_TOPIC)?;
+        beside(visit, Duration::ZERO, |load, _| load.consume(OTHER_TOPIC, STEP_RECORDS).map(drop))
+    })
 }
 
-fn start<'a>(bench: &'a Bench<'a>, server: Server, setup: &Setup) -> Result<Visit<'a>> {
-    let visit = Visit::start(bench, server, setup)?;
-    visit.meter.warm_up(|| visit.rate(QUIET_RATE).run())?;
-    Ok(visit)
+/// Runs `measure` in a warmed-up cluster. If the host stalls, the run is repeated in a new cluster,
+/// because the other client has left its topics and records in the old cluster.
+fn in_new_cluster(
+    bench: &Bench,
+    server: Server,
+    setup: &Setup,
+    measure: impl Fn(&Visit<'_>) -> Result<Vec<Figure>>,
+) -> Result<Vec<Figure>> {
+    probe::repeat_stalled(bench.size.stall_repeats, || {
+        let visit = Visit::start(bench, server, setup)?;
+        visit.meter.warm_up(|| visit.rate(QUIET_RATE).run())?;
+        measure(&visit)
+    })
 }
 
 fn create(load: Load<'_>, step: u64) -> Result<()> {
