@@ -15,12 +15,11 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, NewTopic
+from measuring import java_variables
 from node import Launcher, quorum_property
 from waiting import SECONDS_MAX, expect, until
 
 LOAD = Path(__file__).resolve().parents[1] / "load/run"
-# The heap of Kafka's start script. The harness's default would turn the optimizing compiler off.
-KAFKA_HEAP = "-Xms1G -Xmx1G"
 RECORDS_PER_SECOND = 500
 
 
@@ -32,7 +31,7 @@ class Brokers(Launcher):
     def __init__(self, klamm: str, scratch: Path, servers: list[str]) -> None:
         super().__init__(klamm, scratch, servers)
         for process in self.processes.values():
-            process.environment["KAFKA_HEAP_OPTS"] = KAFKA_HEAP
+            process.environment.update(java_variables())
         self.bootstrap = self.addresses("PLAINTEXT")
         self.admin = AdminClient({"bootstrap.servers": self.bootstrap, "log_level": 0})
 

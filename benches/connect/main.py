@@ -3,7 +3,7 @@
 Arguments: KLAMM SCRATCH (klamm|kafka) SCENARIO RECORDS SECONDS. Prints the figures as a JSON object.
 CPU time and memory are those of the worker and its children. A figure counts only if every record has arrived.
 
-Kafka's worker has the serial collector and `plugin.discovery=service_load`. At the full size:
+Kafka's worker has `plugin.discovery=service_load`. At the full size:
 - `start` times the second start of the process, and reads the memory of the idle worker 15 s later.
 - `files` and `java` copy 2,000,000 lines of 100 bytes, with `JsonConverter` and schemas.
 - `postgres` captures backlogs of 100,000 inserts in transactions of 100, and then 100 single-row commits per second.
@@ -24,7 +24,7 @@ import java_plugins
 from cluster import Cluster
 from confluent_kafka import OFFSET_BEGINNING, Consumer, TopicPartition
 from connect_worker import JSON_CONVERTER, Properties, Worker
-from measuring import Figures, resident_mib, steady
+from measuring import Figures, java_variables, resident_mib, steady
 from postgres import Postgres
 from process import KAFKA
 from waiting import Failure, until
@@ -48,7 +48,7 @@ class Setup:
         properties = {**self.cluster.application_properties(), "offset.flush.interval.ms": None, **properties}
         program = None if self.is_java else self.cluster.klamm
         worker = Worker(program, self.scratch, "worker", properties, **environment)
-        worker.process.environment["KAFKA_HEAP_OPTS"] = JAVA_HEAP
+        worker.process.environment.update(java_variables(JAVA_HEAP))
         return worker
 
 

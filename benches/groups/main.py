@@ -20,13 +20,11 @@ from itertools import pairwise
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic
-from measuring import Figures, cpu_seconds, resident_mib, steady
+from measuring import Figures, cpu_seconds, java_variables, resident_mib, steady
 from node import Launcher
 from process import Process
 from waiting import until
 
-# The heap of Kafka's start script. The harness's default would turn the optimizing compiler off.
-KAFKA_HEAP = "-Xms1G -Xmx1G"
 TOPIC = "jobs"
 JOB_MS, WORKERS = 5, 100
 
@@ -38,7 +36,7 @@ class Nodes(Launcher):
         super().__init__(klamm, scratch, servers)
         self.load_program = load
         for process in self.processes.values():
-            process.environment["KAFKA_HEAP_OPTS"] = KAFKA_HEAP
+            process.environment.update(java_variables())
         self.admin = AdminClient({"bootstrap.servers": self.addresses("PLAINTEXT"), "log_level": 0})
 
     def properties(self, node: int) -> dict[str, object]:

@@ -14,6 +14,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
+from measuring import java_variables
 from node import write_properties
 from process import Process
 from seaweed import Seaweed
@@ -24,9 +25,8 @@ from waiting import SECONDS_MAX, expect, until
 
 MIB, GIB = 1 << 20, 1 << 30
 RECORD_BYTES = 1024
-# The heap and the collector of Kafka's start script. The harness's default would turn the optimizing compiler off.
+# The heap of Kafka's start script.
 KAFKA_HEAP = "1G"
-KAFKA_COLLECTOR = "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
 SETTINGS = {
     "group.initial.rebalance.delay.ms": 0,
     "log.initial.task.delay.ms": 500,
@@ -162,7 +162,7 @@ class Setup:
             "remote.log.metadata.manager.listener.name": "PLAINTEXT",
             "rsm.config.dir": store,
         }
-        java = {"KAFKA_HEAP_OPTS": f"-Xms{KAFKA_HEAP} -Xmx{kafka_heap}", "KAFKA_OPTS": KAFKA_COLLECTOR}
+        java = java_variables(f"-Xms{KAFKA_HEAP} -Xmx{kafka_heap}")
         return MeasuredNode(self.klamm, self.scratch, "kafka", settings, **java)
 
     @contextmanager

@@ -1,4 +1,4 @@
-"""CPU time and memory of processes and their children, for the benchmarks."""
+"""For the benchmarks: the options of a measured JVM, and the CPU time and memory of processes and their children."""
 
 import os
 import time
@@ -11,6 +11,15 @@ from process import Process
 Figures = dict[str, float]
 
 RUNS_MIN, RUNS_MAX = 3, 6
+KAFKA_COLLECTOR = "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
+
+
+def java_variables(heap: str = "-Xms1G -Xmx1G") -> dict[str, str]:
+    """Returns the variables that give a JVM the garbage collector of Kafka's start scripts, and by default a broker's heap.
+
+    The harness's own defaults save memory instead: they select the serial collector and turn the optimizing compiler off.
+    """
+    return {"KAFKA_HEAP_OPTS": heap, "KAFKA_OPTS": KAFKA_COLLECTOR}
 
 
 def steady(processes: Sequence[Process], count: int, work: Callable[[], Figures]) -> Figures:
