@@ -13,11 +13,6 @@ use crate::node::client::Client;
 use crate::node::process::{FREE_PORTS, Node, command};
 use crate::program::CONFIG;
 
-/// A node stops when it cannot write a checkpoint. With these settings, a node writes no checkpoint
-/// during a test, so the test can move the node's log directory away.
-const NO_CHECKPOINTS: [&str; 2] =
-    ["log.initial.task.delay.ms=3600000", "replica.high.watermark.checkpoint.interval.ms=3600000"];
-
 fn client(node: &Value) -> Client {
     let port = node["listeners"][0]["port"].as_u64().unwrap();
     Client::connect(SocketAddr::from((Ipv4Addr::LOCALHOST, port.try_into().unwrap())))
@@ -138,8 +133,7 @@ fn a_node_whose_configuration_would_be_refused_now_goes_on() {
 #[test]
 fn a_node_goes_on_that_could_not_start_again() {
     let stage = Stage::new("restart-impossible");
-    let config = format!("{}{}\n", stage.format(4), NO_CHECKPOINTS.join("\n"));
-    stage.directory.write("server.properties", &config);
+    let config = stage.format(4);
     stage.server("start -daemon server.properties").succeeded();
     let pid = stage.nodes()[0]["pid"].clone();
     let folder = stage.folder();
@@ -170,9 +164,12 @@ fn a_node_goes_on_that_could_not_start_again() {
     check_config("log.dirs=data", "log.dirs=new", "/new: it is not formatted; format it with ");
     assert!(!folder.join("new").exists());
     stage.directory.write("server.properties", &config);
+    // A running node would exit at its next checkpoint while its log directory is away.
+    stage.signal("STOP");
     fs::rename(&data, folder.join("moved")).unwrap();
     check("/data: it is not formatted");
     fs::rename(folder.join("moved"), &data).unwrap();
+    stage.signal("CONT");
     stage.server("restart").succeeded();
     assert_ne!(stage.nodes()[0]["pid"], pid);
 }
@@ -201,9 +198,11 @@ fn a_node_goes_on_if_its_replaced_program_refuses_its_arguments() {
 #[test]
 fn a_node_without_a_file_does_not_begin_a_new_cluster_in_place_of_its_own() {
     let stage = Stage::new("restart-moved");
-    ran(stage.launch(1, &NO_CHECKPOINTS)).succeeded();
+    stage.start(1);
     let pid = stage.nodes()[0]["pid"].clone();
     let data = stage.directory.path("data-1");
+    // A running node would exit at its next checkpoint while its log directory is away.
+    stage.signal("STOP");
     fs::rename(&data, stage.directory.path("moved")).unwrap();
     let mut restart = stage.command("klamm", &["server", "restart"]);
     let failed = ran(restart.current_dir("/")).failed();
