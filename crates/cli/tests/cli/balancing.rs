@@ -81,6 +81,32 @@ fn a_broker_hands_over_its_leaders_and_is_decommissioned() {
 }
 
 #[test]
+fn the_first_maintenance_of_a_cluster_also_returns_the_leaders_of_the_offsets_topic() {
+    let cluster = Cluster::start("balancing-maintenance");
+    let _other = start_broker(&cluster.directory, &cluster.node, 2, "");
+    let preferred_count = || {
+        let topic = cluster.run("topics", "--describe --topic __consumer_offsets --output json");
+        let partitions = topic.objects()[0]["partitions"].take();
+        partitions.as_array().unwrap().iter().filter(|it| it["replicas"][0] == 2).count()
+    };
+    run(&cluster, "maintenance", "--id 2").succeeded();
+    assert_eq!(preferred_count(), 0);
+    run(&cluster, "maintenance", "--id 2 --end").succeeded();
+    assert_eq!(preferred_count(), 25);
+}
+
+#[test]
+fn a_decommission_that_a_maintenance_prevents_does_not_advise_fewer_replicas() {
+    let cluster = Cluster::start("balancing-prevented");
+    let _others = [2, 3].map(|id| start_broker(&cluster.directory, &cluster.node, id, ""));
+    cluster.create("pair", "--replica-assignment 1:3");
+    run(&cluster, "maintenance", "--id 2").succeeded();
+    let refused = run(&cluster, "decommission", &format!("--id 3 {ANY_DISK} --no-wait")).errors;
+    assert!(refused.contains("maintenance --id 2 --end"), "{refused}");
+    assert!(!refused.contains("replication factor"), "{refused}");
+}
+
+#[test]
 fn a_log_directory_with_a_relative_path_is_emptied() {
     let cluster = Cluster::start("balancing-directory");
     cluster.run("consumer-groups", "--describe --group any");

@@ -10,9 +10,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, bail, ensure};
 use balance::{Broker, BrokerState, Cause, Partition, Plan};
-use client::CoordinatorKind;
 use client::admin::{ConfigOp, ConfigResource, ConfigSource};
-use inspection::balancer::{GROUP, Limits, Order, OrderKey, Store, Survey, Task};
+use inspection::balancer::{Limits, Order, OrderKey, Store, Survey, Task};
 use inspection::failure::without_classes;
 use inspection::quorum::{Quorum, QuorumState};
 use protocol::{Collect, ErrorCode, Uuid};
@@ -22,7 +21,7 @@ use terminal::call::Call;
 use terminal::measures::{bytes, count_of};
 use terminal::output::Output;
 use terminal::{YES, confirm};
-use tokio::time::{sleep, timeout};
+use tokio::time::sleep;
 
 use super::{
     Arguments, CONFIG, ID, MAX_DISK_USE, MIN_THROTTLE, SERVER, Session, THROTTLE, plan_report,
@@ -107,8 +106,7 @@ impl Decommission<'_> {
         self.check_subject(&self.survey().await?)?;
         let quorum = if self.directory.is_none() { self.quorum().await? } else { None };
         let mut risks = Vec::from_iter(quorum.map(|it| check_vote(&it, id)).transpose()?.flatten());
-        // The executor's group needs the topic of offsets, whose replicas count in the plan.
-        self.wait_for_coordinator().await?;
+        self.session.wait_for_coordinator().await?;
         let (mut survey, mut orders) =
             (self.survey().await?, self.session.store.state().await?.orders);
         let order = self.order(orders.get(&key), &survey).await?;
@@ -359,23 +357,6 @@ impl Decommission<'_> {
         }
     }
 
-    async fn wait_for_coordinator(&self) -> Result<()> {
-        let finding = async {
-            loop {
-                let cluster = self.session.cluster.admin.cluster();
-                match cluster.find_coordinator(CoordinatorKind::Group, GROUP).await {
-                    Err(error) if error.is_retriable() => sleep(POLL_INTERVAL / 10).await,
-                    found => return found.map(drop),
-                }
-            }
-        };
-        let found = timeout(TOOL_TIMEOUT, finding)
-            .await
-            .context("it is unavailable")
-            .and_then(|found| Ok(found?));
-        found.with_context(|| format!("find the coordinator of the group {GROUP}"))
-    }
-
     /// Returns the controller quorum, or `None` for a cluster that uses ZooKeeper.
     async fn quorum(&self) -> Result<Option<Quorum>> {
         let probe =
@@ -473,6 +454,10 @@ fn check_plan(plan: &Plan, survey: &Survey, allows_fewer_racks: bool) -> Result<
     // A partition that is being reassigned can move later.
     if let Some(shortfall) = plan.shortfalls.iter().find(|it| it.cause != Cause::Held) {
         let advice = match shortfall.cause {
+            // Ending a maintenance is better than keeping fewer replicas.
+            Cause::TooFewBrokers if !maintenance.is_empty() => {
+                "Add a broker, or end a maintenance."
+            }
             Cause::TooFewBrokers => {
                 "Add a broker, or lower the replication factor with `klamm reassign-partitions \
                  --replication-factor`."

@@ -55,6 +55,7 @@ async fn begin(
     arguments: &Arguments<'_>,
     out: &mut dyn Output,
 ) -> Result<()> {
+    session.wait_for_coordinator().await?;
     let (key, mut survey) = (OrderKey::Broker(id), Survey::of_all(&session.cluster).await?);
     ensure!(survey.cluster.broker(id).is_some(), "broker {id} is not registered");
     let (mut orders, mut led) = (session.store.state().await?.orders, survey.preferring(id));

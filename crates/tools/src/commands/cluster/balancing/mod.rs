@@ -14,10 +14,11 @@ use std::io;
 use std::time::Duration;
 
 use ::balance::Plan;
-use anyhow::{Result, anyhow, bail, ensure};
+use anyhow::{Context, Result, anyhow, bail, ensure};
+use client::CoordinatorKind;
 use inspection::administration::Administration;
 use inspection::balancer::{
-    Event, Executor, Limits, Order, OrderKey, Outcome, SharedStore, State, Store, Survey,
+    Event, Executor, GROUP, Limits, Order, OrderKey, Outcome, SharedStore, State, Store, Survey,
 };
 use inspection::failure::without_classes;
 use terminal::arguments::argparse::Subcommand;
@@ -25,9 +26,9 @@ use terminal::arguments::{OptionSpec, UsageError, Values};
 use terminal::json_line::Object;
 use terminal::measures::{bytes, count_of, id_list, parse_bytes};
 use terminal::output::Output;
-use tokio::time::Instant;
+use tokio::time::{Instant, sleep, timeout};
 
-use crate::cluster::{self, Bootstrap, FirstCall, local};
+use crate::cluster::{self, Bootstrap, FirstCall, TOOL_TIMEOUT, local};
 use crate::progress_line::ProgressLine;
 
 const SERVER: OptionSpec = local::SERVERS_OPTION;
@@ -52,6 +53,7 @@ const MAX_DISK_USE: OptionSpec = OptionSpec::optional(
 /// The time between two lines of progress. A terminal redraws one line more often.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(500);
+const LOOKUP_BACKOFF: Duration = Duration::from_millis(100);
 
 /// The arguments of a command, with the means to refuse them.
 struct Arguments<'a> {
@@ -128,7 +130,7 @@ impl Arguments<'_> {
         let file = self.values.last(CONFIG.long);
         let mut properties = cluster::properties(file, std::iter::empty())?;
         let servers = local::servers_unless_given(self.values.last(SERVER.long), &properties)?;
-        properties.set_default("client.id", inspection::balancer::GROUP);
+        properties.set_default("client.id", GROUP);
         let (bootstrap, first) = (Bootstrap::Brokers(&servers), FirstCall::new("listNodes"));
         let cluster = cluster::administration(bootstrap, &properties, first).await?;
         let store = SharedStore::new(&cluster.admin);
@@ -143,6 +145,25 @@ impl Session {
 
     fn command(&self, name: &str, arguments: &str) -> String {
         format!("klamm cluster {name} {} {arguments}", self.connection)
+    }
+
+    /// Waits until the executors' group has a coordinator. In a new cluster, the lookup creates the
+    /// topic of offsets, so a command calls this before it surveys the partitions to move.
+    async fn wait_for_coordinator(&self) -> Result<()> {
+        let cluster = self.cluster.admin.cluster();
+        let finding = async {
+            loop {
+                match cluster.find_coordinator(CoordinatorKind::Group, GROUP).await {
+                    Err(error) if error.is_retriable() => sleep(LOOKUP_BACKOFF).await,
+                    found => return found.map(drop),
+                }
+            }
+        };
+        let found = timeout(TOOL_TIMEOUT, finding)
+            .await
+            .context("it is unavailable")
+            .and_then(|found| Ok(found?));
+        found.with_context(|| format!("find the coordinator of the group {GROUP}"))
     }
 
     /// Runs an executor until a stored order is complete. `seen` is the plan to begin with.
