@@ -10,6 +10,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use anyhow::{Context, Result, anyhow, ensure};
+use client::producer::DEFAULT_BUFFER_MEMORY;
 use client::{Header, Producer, Record};
 use terminal::Style;
 use terminal::arguments::{Control, OptionSpec};
@@ -68,7 +69,10 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let partition_count = find_topic(&cluster, name, &advice).await?.partitions.len();
         cluster.disable_auto_creation([name.clone()]);
         let reader = reader(request, partition_count).await?;
-        let producer = producing::non_transactional(&cluster, &request.target.properties())?;
+        let mut properties = request.target.properties();
+        // The topic's `max.message.bytes` should decide, and not the producer's default of 1 MiB.
+        properties.set_default("max.request.size", DEFAULT_BUFFER_MEMORY.to_string());
+        let producer = producing::non_transactional(&cluster, &properties)?;
         producer.isolate_invalid_records();
         let last_warning = Mutex::new(String::new());
         producer.on_warning(move |warning| {

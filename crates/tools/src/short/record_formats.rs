@@ -241,7 +241,10 @@ impl Reader {
         let headers: Option<Vec<Members<'_>>> = headers.map_err(|_| invalid())?;
         for header in headers.unwrap_or_default() {
             let key = header.get("key").and_then(|key| serde_json::from_str(key.get()).ok());
-            let value = base64(&header, "valueBase64")?.or_else(|| plain(header.get("value")?));
+            let value = match base64(&header, "valueBase64")? {
+                None => header.get("value").map_or(Ok(None), |json| plain(json))?,
+                bytes => bytes,
+            };
             record.headers.push(Header { key: key.ok_or_else(invalid)?, value });
         }
         Ok(members)
@@ -275,7 +278,7 @@ impl Reader {
         Ok(match (bytes, id) {
             (Some(bytes), _) => bytes.map(Some),
             (None, Some(id)) => self.with_schema(field, id, json.get())?.map(Some),
-            (None, None) => Ok(plain(json)),
+            (None, None) => plain(json),
         })
     }
 
@@ -312,14 +315,20 @@ impl Field {
 }
 
 /// The bytes of a string, or the JSON of any other value. Null has no bytes.
-fn plain(json: &RawValue) -> Option<Bytes> {
-    let text = serde_json::from_str::<Option<String>>(json.get());
-    text.unwrap_or_else(|_| Some(json.get().to_owned())).map(Bytes::from)
+fn plain(json: &RawValue) -> Result<Option<Bytes>, String> {
+    match serde_json::from_str::<Option<String>>(json.get()) {
+        Ok(text) => Ok(text.map(Bytes::from)),
+        // JSON allows an escape such as `\ud83d` alone, but UTF-8 has no bytes for that escape.
+        Err(_) if json.get().starts_with('"') => {
+            Err("a string has an unpaired surrogate, which UTF-8 cannot encode".to_owned())
+        }
+        Err(_) => Ok(Some(json.get().to_owned().into())),
+    }
 }
 
 fn base64(members: &Members<'_>, name: &str) -> Result<Option<Bytes>, String> {
     let decode = |text: Bytes| BASE64_STANDARD.decode(text).map(Bytes::from);
-    let bytes = members.get(name).and_then(|json| plain(json)).map(decode);
+    let bytes = members.get(name).map_or(Ok(None), |json| plain(json))?.map(decode);
     bytes.transpose().map_err(|_| format!("{name} is not base64"))
 }
 

@@ -53,6 +53,33 @@ fn a_refused_line_is_named_and_the_others_are_written() {
 }
 
 #[test]
+fn a_string_with_half_of_a_surrogate_pair_is_refused() {
+    let machine = Machine::start("short-surrogate", "");
+    machine.out("topics create texts");
+    for line in [
+        r#"{"value":"a\ud83d"}"#,
+        r#"{"key":"\udcff","value":"a"}"#,
+        r#"{"value":"a","headers":[{"key":"h","value":"\udcff"}]}"#,
+    ] {
+        machine.refuses(line, "produce texts --format json", "has an unpaired surrogate");
+    }
+    machine.pipe(r#"{"value":"\ud83d\ude00"}"#, "produce texts --format json").succeeded();
+    assert_eq!(machine.out("consume texts --all"), "\u{1f600}\n");
+}
+
+#[test]
+fn the_topic_decides_whether_a_record_is_too_large() {
+    let machine = Machine::start("short-large", "");
+    machine.out("topics create large max.message.bytes=3MiB");
+    let [accepted, refused] = [2 << 20, 4 << 20].map(|size| "x".repeat(size));
+    let ran = machine.pipe(format!("{accepted}\n{refused}\nlast\n"), "produce large");
+    assert_eq!((ran.code, &*ran.out), (Some(1), "Wrote 2 records to large, and 1 failed.\n"));
+    assert!(ran.errors.contains("line 2: "), "{ran:?}");
+    let consumed = machine.out("consume large --all");
+    assert_eq!(Vec::from_iter(consumed.lines().map(str::len)), [2 << 20, 4]);
+}
+
+#[test]
 fn a_closed_pipe_ends_the_consumer_and_commits_nothing() {
     let machine = Machine::start("short-pipe", "");
     machine.out("topics create orders");
