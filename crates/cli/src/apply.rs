@@ -65,8 +65,12 @@ pub(crate) fn apply(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let plan = plan(&connection, &file, mode).await?;
         print(&plan, target, out)?;
         refuse(path, &plan.refusals)?;
-        if plan.changes.is_empty() || values.has(CHECK.long) {
-            return Ok(ExitCode::from(if plan.changes.is_empty() { 0 } else { DIFFERENCES }));
+        if plan.changes.is_empty() {
+            return Ok(ExitCode::SUCCESS);
+        }
+        if values.has(CHECK.long) {
+            refuse(path, &cluster_file::validate_as_reader(&connection, &plan.changes).await)?;
+            return Ok(ExitCode::from(DIFFERENCES));
         }
         let risky_count = plan.changes.iter().filter(|change| change.can_lose_records).count();
         ensure!(

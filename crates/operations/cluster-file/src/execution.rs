@@ -1,7 +1,7 @@
 //! Validates and executes the changes of a plan.
 //!
 //! Invariants:
-//! - [`validate`] changes nothing.
+//! - [`validate`] and [`validate_as_reader`] change nothing.
 //! - A step that fails ends the execution, because later changes may depend on it.
 
 use std::collections::BTreeMap;
@@ -50,6 +50,21 @@ pub async fn validate(connection: &Connection, mut changes: &[Change]) -> Vec<St
             _ => send_to_brokers(&connection.admin, step, true).await,
         };
         refusals.extend(failures.iter().map(describe));
+    }
+    refusals
+}
+
+/// As [`validate`], for a caller that may have neither the secrets nor the right to make the
+/// changes. Only the brokers are asked, and a missing permission is not a refusal.
+pub async fn validate_as_reader(connection: &Connection, mut changes: &[Change]) -> Vec<String> {
+    let is_denied = |error: &anyhow::Error| {
+        let code = error.downcast_ref().and_then(client::Error::code);
+        code.is_some_and(|code| code.name().ends_with("AUTHORIZATION_FAILED"))
+    };
+    let mut refusals = Vec::new();
+    while let Some(step) = take_step(&mut changes) {
+        let failures = send_to_brokers(&connection.admin, step, true).await;
+        refusals.extend(failures.iter().filter(|(_, error)| !is_denied(error)).map(describe));
     }
     refusals
 }

@@ -33,7 +33,7 @@ mod yaml;
 
 pub use connection::{Connection, RestApi};
 pub use definitions::{Definitions, Mode};
-pub use execution::{Execution, validate};
+pub use execution::{Execution, validate, validate_as_reader};
 pub use plan::{Action, Change, Plan};
 pub use reading::read;
 pub use state::State;

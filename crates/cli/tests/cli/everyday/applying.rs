@@ -64,6 +64,27 @@ fn an_export_changes_nothing_and_rebuilds_an_empty_cluster() {
 }
 
 #[test]
+fn a_check_refuses_invalid_topics_and_needs_neither_secrets_nor_the_right_to_change() {
+    let machine = Machine::start("apply-check", "--secure");
+    let misspelled = "topics: {new: {config: {nosuch: 1}}}";
+    machine.refuses(misspelled, "apply --check -", "Unknown topic config name: nosuch");
+    machine.refuses("topics: {new: {replicas: 2}}", "apply --check -", "eplication factor");
+    let checked = machine.pipe("users: {new: {password: {env: UNSET}}}", "apply --check -");
+    assert_eq!(checked.code, Some(2), "{checked:?}");
+
+    let reader = "users: {reader: {password: {env: PASSWORD}}}\n\
+                  acls: [{principal: 'User:reader', allow: [Describe, DescribeConfigs], \
+                  topic: '*'}]";
+    machine.pipe(reader, "apply -").succeeded();
+    let login = format!("-b {} --ca-file klamm-cluster/ca.crt --user reader", machine.address);
+    machine
+        .pipe("t0p-secret", &format!("profile add reader {login} --password-file -"))
+        .succeeded();
+    let checked = machine.pipe("topics: {new: {}}", "apply --check --profile reader -");
+    assert_eq!(checked.code, Some(2), "{checked:?}");
+}
+
+#[test]
 fn a_pruning_by_another_user_spares_the_login_of_the_parts() {
     let machine = Machine::start("apply-prune", "--secure");
     let file = "users: {ops: {password: {env: PASSWORD}}}\n\
