@@ -113,7 +113,7 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         words: &["profile", "use"],
         tool: "kafka-profile-use",
-        about: "Make a profile the default of the everyday commands.",
+        about: "Make a profile the default of the short commands.",
         grammar: profiles::USE.grammar(),
         marks_failures: false,
         run: profiles::make_current,
