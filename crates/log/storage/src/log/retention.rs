@@ -138,17 +138,27 @@ impl Log {
 
     /// Returns the oldest segments that have expired. A segment's age comes from its time index,
     /// which may be damaged. If a segment has expired only by `retention.ms`, its largest timestamp
-    /// is therefore verified against its batches first.
+    /// is therefore verified against its batches first. The oldest segment that stays is verified
+    /// too if its timestamp is in the future, because that segment keeps all later segments.
     async fn confirm_expired(
         &self,
         high_watermark: Offset,
         now_ms: i64,
     ) -> Result<Vec<Expired>, LogError> {
         loop {
-            let expired = self.lock().expired_segments(high_watermark, now_ms);
+            let (kept, expired) = {
+                let state = self.lock();
+                let expired = state.expired_segments(high_watermark, now_ms);
+                (state.segments.get(expired.len()).cloned(), expired)
+            };
+            let by_age = expired.iter().filter(|it| it.by_age).map(|it| (&it.segment, false));
             let mut has_changed = false;
-            for Expired { segment, .. } in expired.iter().filter(|expired| expired.by_age) {
-                has_changed |= match segment.confirm_largest().await {
+            for (segment, is_kept) in by_age.chain(kept.iter().map(|kept| (kept, true))) {
+                let verified = match is_kept {
+                    true => segment.discard_corrupt_future(now_ms).await,
+                    false => segment.confirm_largest().await,
+                };
+                has_changed |= match verified {
                     Ok(has_changed) => has_changed,
                     // A full truncation is deleting all segment files. Give up, because a retry
                     // would list the same segments and fail again.

@@ -7,7 +7,7 @@ use protocol::records::{BatchError, INFLATED_BYTES_MAX, StoredBatch};
 use super::Segment;
 use super::damage::Sound;
 use super::offset_index::OffsetEntry;
-use super::progress::Progress;
+use super::progress::{LargestTimestamp, Progress};
 use super::scan::{BATCHES_CHUNK_BYTES, BatchAt, HEADERS_CHUNK_BYTES, Scan, ScanError, is_wrapper};
 use super::time_index::TimeEntry;
 use crate::disk::DiskError;
@@ -251,13 +251,49 @@ impl Segment {
         {
             return Ok(false);
         }
-        let mut found = Progress::empty(progress.created_ms);
-        let mut scan = self.scan_headers(0, progress.size);
+        let found = self.scan_largest(progress.size, largest.timestamp).await?;
+        self.lock().largest = found;
+        Ok(found != Some(largest))
+    }
+
+    /// Returns the largest timestamp of the batches before the byte position `end`. A timestamp
+    /// after `plausible_ms` counts only if its batch has a valid checksum.
+    async fn scan_largest(
+        &self,
+        end: u64,
+        plausible_ms: i64,
+    ) -> Result<Option<LargestTimestamp>, DiskError> {
+        let (mut found, mut scan) = (Progress::empty(0), self.scan_headers(0, end));
         while let Some(batch) = scan.next_sound().await?.batch {
-            found.note(&batch, u32::MAX);
+            if batch.header.max_timestamp_ms <= plausible_ms || scan.check(&batch).await?.is_ok() {
+                found.note(&batch, u32::MAX);
+            }
         }
-        self.lock().largest = found.largest;
-        Ok(found.largest != Some(largest))
+        Ok(found.largest)
+    }
+
+    /// A flipped bit can move a batch's timestamp millions of years ahead, and the segment would
+    /// then never expire. If the largest timestamp is after `now_ms` and its batch is corrupt,
+    /// recomputes the value without such batches. Returns whether the value has changed.
+    pub(crate) async fn discard_corrupt_future(&self, now_ms: i64) -> Result<bool, DiskError> {
+        let progress = self.progress();
+        let Some(largest) = progress.largest.filter(|largest| largest.timestamp > now_ms) else {
+            return Ok(false);
+        };
+        let mut scan = self.scan_headers(0, progress.size);
+        match self.locate(largest.last_offset, progress.size).await {
+            Ok(Some(batch)) if scan.check(&batch).await?.is_ok() => return Ok(false),
+            Err(ScanError::Disk(error)) => return Err(error),
+            Ok(_) | Err(ScanError::Corrupt { .. }) => {}
+        }
+        let found = self.scan_largest(progress.size, now_ms).await?;
+        let mut current = self.lock();
+        // The scan has not seen the batches that were appended in the meantime.
+        let has_changed = current.size == progress.size && found != current.largest;
+        if has_changed {
+            current.largest = found;
+        }
+        Ok(has_changed)
     }
 
     /// Returns the first record at or after `start_offset` whose timestamp is at least `timestamp`.

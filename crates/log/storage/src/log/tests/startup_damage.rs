@@ -241,6 +241,37 @@ fn a_corrupt_timestamp_does_not_expire_a_segment() {
 }
 
 #[test]
+fn a_corrupt_timestamp_in_the_future_does_not_stop_retention() {
+    for is_reopened in [false, true] {
+        let mut fixture = Fixture::new(LogConfig { retention_ms: Some(1000), ..small() });
+        for timestamp in [1, NOW_MS] {
+            fixture.append(Records::plain(&[timestamp]).build()).unwrap();
+        }
+        // The highest bit of the maximum timestamp, apart from the sign.
+        let (file, position, _) = batches(&fixture).swap_remove(1);
+        fixture.disk.flip_bit(&file, position + 35, 6).unwrap();
+        if is_reopened {
+            fixture.reopen(false, Offset(2)).unwrap();
+        }
+        assert_eq!(run(fixture.log.apply_retention(Offset(2), NOW_MS)).unwrap(), 0);
+        assert_eq!(run(fixture.log.apply_retention(Offset(2), 2 * NOW_MS)).unwrap(), 1);
+    }
+}
+
+#[test]
+fn a_corrupt_timestamp_does_not_hide_an_intact_timestamp_in_the_future() {
+    let mut fixture = Fixture::new(LogConfig { retention_ms: Some(1000), ..small() });
+    for timestamp in [3 * NOW_MS, NOW_MS] {
+        fixture.append(Records::plain(&[timestamp]).build()).unwrap();
+    }
+    let (file, position, _) = batches(&fixture).swap_remove(1);
+    fixture.disk.flip_bit(&file, position + 35, 6).unwrap();
+    fixture.reopen(false, Offset(2)).unwrap();
+    assert_eq!(run(fixture.log.apply_retention(Offset(2), 2 * NOW_MS)).unwrap(), 0);
+    assert_eq!(run(fixture.log.apply_retention(Offset(2), 4 * NOW_MS)).unwrap(), 1);
+}
+
+#[test]
 fn a_truncation_into_a_corrupt_batch_ends_the_log_before_it() {
     let fixture = filled();
     let (file, position, offset) = batches(&fixture).swap_remove(2);
