@@ -7,7 +7,7 @@ use protocol::records::{BatchError, INFLATED_BYTES_MAX, StoredBatch};
 use super::Segment;
 use super::damage::Sound;
 use super::offset_index::OffsetEntry;
-use super::progress::{LargestTimestamp, Progress};
+use super::progress::Progress;
 use super::scan::{BATCHES_CHUNK_BYTES, BatchAt, HEADERS_CHUNK_BYTES, Scan, ScanError, is_wrapper};
 use super::time_index::TimeEntry;
 use crate::disk::DiskError;
@@ -251,25 +251,27 @@ impl Segment {
         {
             return Ok(false);
         }
-        let found = self.scan_largest(progress.size, largest.timestamp).await?;
-        self.lock().largest = found;
-        Ok(found != Some(largest))
+        self.recompute_largest(largest.timestamp).await
     }
 
-    /// Returns the largest timestamp of the batches before the byte position `end`. A timestamp
-    /// after `plausible_ms` counts only if its batch has a valid checksum.
-    async fn scan_largest(
-        &self,
-        end: u64,
-        plausible_ms: i64,
-    ) -> Result<Option<LargestTimestamp>, DiskError> {
-        let (mut found, mut scan) = (Progress::empty(0), self.scan_headers(0, end));
+    /// Recomputes the largest timestamp from all batch headers, and returns whether the value has
+    /// changed. A timestamp after `plausible_ms` counts only if its batch has a valid checksum.
+    async fn recompute_largest(&self, plausible_ms: i64) -> Result<bool, DiskError> {
+        let size = self.size();
+        let (mut found, mut scan) = (Progress::empty(0), self.scan_headers(0, size));
         while let Some(batch) = scan.next_sound().await?.batch {
             if batch.header.max_timestamp_ms <= plausible_ms || scan.check(&batch).await?.is_ok() {
                 found.note(&batch, u32::MAX);
             }
         }
-        Ok(found.largest)
+        let mut current = self.lock();
+        // The scan has not seen the batches that were appended in the meantime. With the scan's
+        // result, those batches would expire early, so keep the current value in that case.
+        let has_changed = current.size == size && found.largest != current.largest;
+        if has_changed {
+            current.largest = found.largest;
+        }
+        Ok(has_changed)
     }
 
     /// A flipped bit can move a batch's timestamp millions of years ahead, and the segment would
@@ -282,18 +284,10 @@ impl Segment {
         };
         let mut scan = self.scan_headers(0, progress.size);
         match self.locate(largest.last_offset, progress.size).await {
-            Ok(Some(batch)) if scan.check(&batch).await?.is_ok() => return Ok(false),
-            Err(ScanError::Disk(error)) => return Err(error),
-            Ok(_) | Err(ScanError::Corrupt { .. }) => {}
+            Ok(Some(batch)) if scan.check(&batch).await?.is_ok() => Ok(false),
+            Ok(_) | Err(ScanError::Corrupt { .. }) => self.recompute_largest(now_ms).await,
+            Err(ScanError::Disk(error)) => Err(error),
         }
-        let found = self.scan_largest(progress.size, now_ms).await?;
-        let mut current = self.lock();
-        // The scan has not seen the batches that were appended in the meantime.
-        let has_changed = current.size == progress.size && found != current.largest;
-        if has_changed {
-            current.largest = found;
-        }
-        Ok(has_changed)
     }
 
     /// Returns the first record at or after `start_offset` whose timestamp is at least `timestamp`.

@@ -242,6 +242,33 @@ fn retention_beside_a_flush_does_not_write_the_same_snapshot() {
 }
 
 #[test]
+fn a_record_that_is_appended_while_retention_verifies_timestamps_does_not_expire() {
+    for polls in 0..60 {
+        let config = LogConfig { retention_ms: Some(1000), ..LogConfig::default() };
+        let mut fixture = Fixture::new(config);
+        // This size gives the next batch an index entry, so the damage is not in the log's tail.
+        let expired = Records { value_bytes: 5000, ..Records::plain(&[NOW_MS - 2000]) };
+        fixture.append(expired.build()).unwrap();
+        run(fixture.log.close(NOW_MS)).unwrap();
+        let disk: Arc<dyn Disk> = Arc::new(HaltingDisk::slow(&fixture.disk));
+        let options = OpenOptions { recovery_point: Offset(1), ..options(&fixture.config, true) };
+        let log = finish(Log::open(disk, fixture.health.clone(), options)).unwrap();
+        // Lower the maximum timestamp by 16 ms, so that retention scans the segment.
+        fixture.disk.flip_bit(&repair::path("00000000000000000000.log"), 42, 4).unwrap();
+        let (mut fresh, mut codecs) = (batch(20), Codecs::default());
+        let mut retention = pin!(log.apply_retention(Offset(1), NOW_MS));
+        let outcome = poll_up_to(&mut retention, polls);
+        let mut append = pin!(log.append_as_leader(&mut fresh, &APPEND, &mut codecs));
+        // The append cannot end while retention holds the writer's lock.
+        let appended = poll_up_to(&mut append, 100);
+        outcome.unwrap_or_else(|| finish(retention)).unwrap();
+        appended.unwrap_or_else(|| finish(append)).unwrap();
+        finish(log.apply_retention(Offset(2), NOW_MS)).unwrap();
+        assert!(log.log_start_offset() <= Offset(1), "{polls}");
+    }
+}
+
+#[test]
 fn a_read_beside_a_truncation_behind_it_misses_nothing() {
     for polls in 0..8 {
         for polls_of_truncation in 0..60 {
