@@ -11,6 +11,7 @@ use anyhow::{Context, Result, anyhow, bail, ensure};
 use client::admin::{AclFilter, ConfigResource, NewPartitions, Outcomes, ScramCredentialChange};
 use client::{Admin, ErrorCode};
 use inspection::connector_secrets::without_secrets;
+use inspection::failure::is_denied;
 use rest::{Method, path_segment};
 use schema_formats::Level;
 use security::Secret;
@@ -57,14 +58,11 @@ pub async fn validate(connection: &Connection, mut changes: &[Change]) -> Vec<St
 /// As [`validate`], for a caller that may have neither the secrets nor the right to make the
 /// changes. Only the brokers are asked, and a missing permission is not a refusal.
 pub async fn validate_as_reader(connection: &Connection, mut changes: &[Change]) -> Vec<String> {
-    let is_denied = |error: &anyhow::Error| {
-        let code = error.downcast_ref().and_then(client::Error::code);
-        code.is_some_and(|code| code.name().ends_with("AUTHORIZATION_FAILED"))
-    };
     let mut refusals = Vec::new();
     while let Some(step) = take_step(&mut changes) {
-        let failures = send_to_brokers(&connection.admin, step, true).await;
-        refusals.extend(failures.iter().filter(|(_, error)| !is_denied(error)).map(describe));
+        let mut failures = send_to_brokers(&connection.admin, step, true).await;
+        failures.retain(|(_, error)| !error.downcast_ref().is_some_and(is_denied));
+        refusals.extend(failures.iter().map(describe));
     }
     refusals
 }

@@ -52,6 +52,11 @@ pub fn first_failure<K>(outcomes: Outcomes<K>) -> Result<()> {
     Ok(outcomes.into_values().collect::<client::Result<()>>()?)
 }
 
+/// Returns true if a broker has refused a request because the client lacks a permission.
+pub fn is_denied(error: &Error) -> bool {
+    error.code().is_some_and(|code| code.name().ends_with("AUTHORIZATION_FAILED"))
+}
+
 /// The message of a failure: the broker's, if it has refused, else that of the error.
 pub fn words_of(error: &anyhow::Error) -> String {
     match find_exception(error) {

@@ -24,7 +24,7 @@ use super::throttle::Wanted;
 use super::{GROUP, Order, OrderKey, PastStep, Progress, State, Step, Store, Survey, Task};
 use crate::TOOL_TIMEOUT;
 use crate::administration::Administration;
-use crate::failure::without_classes;
+use crate::failure::{is_denied, without_classes};
 
 /// The bounds of the time between two rounds. Rounds are frequent while steps are young, because
 /// most partitions are small.
@@ -477,8 +477,5 @@ pub(super) fn is_final(error: &anyhow::Error) -> bool {
         Some(WriteError::Diverged | WriteError::TooLarge) => return true,
         _ => error.downcast_ref::<client::Error>(),
     };
-    cause.is_some_and(|error| {
-        error.kind() == ErrorKind::Authentication
-            || error.code().is_some_and(|code| code.name().ends_with("AUTHORIZATION_FAILED"))
-    })
+    cause.is_some_and(|error| error.kind() == ErrorKind::Authentication || is_denied(error))
 }
