@@ -13,6 +13,7 @@ use std::process::ExitCode;
 use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, Result, bail};
+use client::producer::DEFAULT_BUFFER_MEMORY;
 use client::{Header, Properties, Record};
 use protocol::records::RecordView;
 use storage::names::PartitionDirectoryName;
@@ -147,9 +148,8 @@ async fn produce(
 
 /// The properties of `--command-config`. The default size limits admit the largest saved record.
 fn producer_properties(parsed: &Parsed, segments: &SavedSegments) -> Result<Properties> {
-    const REQUEST_BYTES_MIN: usize = 32 << 20;
     let mut properties = parsed.command_config()?;
-    let size = REQUEST_BYTES_MIN.max(2 * segments.record_bytes_max());
+    let size = DEFAULT_BUFFER_MEMORY.max(2 * segments.record_bytes_max());
     for name in ["max.request.size", "buffer.memory"] {
         properties.set_default(name, size.to_string());
     }

@@ -17,6 +17,7 @@ use anyhow::{Context, Result, bail};
 use client::admin::ConfigResource;
 use client::cluster::Topic;
 use client::consumer::{OffsetReset, SeekTo};
+use client::producer::DEFAULT_BUFFER_MEMORY;
 use client::{
     Admin, Cluster, Consumer, ConsumerRecord, ErrorCode, OffsetAndMetadata, Producer, Record,
     TopicPartition,
@@ -30,8 +31,6 @@ use super::resend_lock;
 use crate::cluster;
 
 const POLL_TIMEOUT: Duration = Duration::from_millis(100);
-/// Above the default `max.request.size`, since the topic has taken the record before.
-const REQUEST_BYTES_MAX: &str = "33554432";
 /// A hundred years. If the progress expired, the next run would resend every letter again.
 const PROGRESS_RETENTION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 /// The errors for which a record is skipped, since no later run could send it either.
@@ -79,7 +78,9 @@ pub(super) async fn run(
     let consumer = || Consumer::builder(cluster).enable_auto_commit(false).api_timeout(timeout);
     let progress_group = format!("{group}.resend");
     let letters = consumer().group_id(&progress_group);
-    let producer = Producer::builder(cluster).property("max.request.size", REQUEST_BYTES_MAX);
+    // The topic has accepted each record before, so raise the producer's own size limit.
+    let size_max = DEFAULT_BUFFER_MEMORY.to_string();
+    let producer = Producer::builder(cluster).property("max.request.size", &size_max);
     // A record may fit its topic only if it is compressed.
     let producer = producer.property("compression.type", "gzip").max_block(timeout).build()?;
     producer.isolate_invalid_records();
