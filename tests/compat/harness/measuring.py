@@ -11,7 +11,9 @@ from process import Process
 Figures = dict[str, float]
 
 RUNS_MIN, RUNS_MAX = 3, 6
-KAFKA_COLLECTOR = "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35"
+KAFKA_COLLECTOR = (
+    "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent"
+)
 
 
 def java_variables(heap: str = "-Xms1G -Xmx1G") -> dict[str, str]:
