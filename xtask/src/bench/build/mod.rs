@@ -73,11 +73,13 @@ pub(super) fn run(root: &Path, arguments: &[String]) -> Result<()> {
     if page_options.is_empty() {
         return Ok(());
     }
-    let mut measured = Results::new(machine::facts(root)?);
+    // The stored facts describe the machine of the performance pages, which show no build time.
+    let stored = Results::read(&root.join(RESULTS))?;
+    let mut measured = Results::new(stored.facts().to_vec());
     for measurement in table::measurements(&columns, &machine::date()?) {
         measured.add(measurement);
     }
-    publish(root, &Results::read(&root.join(RESULTS))?.replaced_by(measured))
+    publish(root, &stored.replaced_by(measured))
 }
 
 /// Returns the chosen rows and the revisions. The names after `--only` end at the first word that
