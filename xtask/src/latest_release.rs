@@ -8,8 +8,8 @@ use anyhow::{Context, Result};
 
 use crate::workspace;
 
-/// The commit of 0.4.0.
-const COMMIT: &str = "253fd514";
+/// The commit of 0.5.0.
+const COMMIT: &str = "87e771f7";
 /// The variable with the path of the release's program, which then needs no build.
 const PROGRAM_VARIABLE: &str = "KLAMM_RELEASED_PROGRAM";
 
