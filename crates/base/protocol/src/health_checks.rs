@@ -137,6 +137,16 @@ checks! {
     QUEUE_BLOCKED = "queue-blocked", [Warning], "docs/operate/queues.md",
         "A share group has reached its limit of records in flight, and its workers finish none of \
          them.";
+    FAILING_JOBS = "failing-jobs", [Critical, Warning], "docs/operate/queues.md",
+        "The workers of a share group fail on some records again and again, and the broker keeps \
+         delivering those records. The finding is critical if they are so many that the partition \
+         has paused.";
+    UNREAD_RECORDS_EXPIRING = "unread-records-expiring", [Warning], "docs/operate/groups.md",
+        "Retention is about to delete records that a group with members, or a share group, has \
+         not read.";
+    IDLE_GROUPS_EXPIRED = "idle-groups-expired", [Warning], "docs/operate/groups.md",
+        "A broker has reached its limit of idle groups, and has expired offsets whose topics \
+         still have records.";
     BALANCER_STALLED = "balancer-stalled", [Warning], "docs/operate/balancing.md",
         "The balancer makes no progress, or cannot heal the cluster.";
     SCHEMA_VALIDATION_OMITTED = "schema-validation-omitted", [Warning], "docs/install/source.md",
@@ -155,6 +165,8 @@ checks! {
     SAVED_RECORDS = "saved-records", [Info], "docs/operate/durability.md",
         "A broker has saved records that were never replicated, because it cannot tell whether \
          the later elections were clean.";
+    SINGLE_REPLICA_TOPICS = "single-replica-topics", [Info], "docs/operate/growth.md",
+        "A topic has only one replica, although the cluster has several brokers.";
     REASSIGNMENTS = "reassignments", [Info], "docs/operate/reassignment.md",
         "Partitions are being reassigned. The finding shows the bytes that have been copied.";
     UNBALANCED = "unbalanced", [Info], "docs/operate/balancing.md",
