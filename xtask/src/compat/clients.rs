@@ -20,7 +20,7 @@ use anyhow::{Context, Result, bail, ensure};
 
 use self::differences::differences;
 use self::roster::{ALWAYS, Client, LONG};
-use super::node::{Node, Server};
+use super::node::{Node, Server, kafka_defaults};
 use super::scratch;
 use crate::own_process::last_lines;
 use crate::workspace;
@@ -173,7 +173,7 @@ fn answers(root: &Path, client: &Client, server: Server, security: Security) -> 
         Security::Secured => format!("secured-{beside}"),
     };
     let scratch = scratch(root, &format!("client-{}-{beside}", client.name))?;
-    let further = if client.is_old { FOR_OLD } else { "" };
+    let further = &(kafka_defaults(root)? + if client.is_old { FOR_OLD } else { "" });
     let node = match security {
         Security::Plaintext => Node::start_with(root, server, &scratch, further)?,
         Security::Secured => secured::start(root, server, &scratch, further)?,

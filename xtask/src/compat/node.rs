@@ -3,11 +3,12 @@
 //!
 //! All get the same configuration. What is said to the node is the clients' business.
 
+use std::fs;
 use std::net::{Ipv4Addr, SocketAddr, TcpStream};
 use std::path::Path;
 use std::time::Duration;
 
-use anyhow::Result;
+use anyhow::{Context, Result};
 
 use super::program;
 use crate::launcher::{self, Product, Profile, Program, RUN_KAFKA, Running, configuration};
@@ -147,6 +148,20 @@ impl Node {
     pub(super) fn last_words(&self) -> String {
         self.processes.iter().map(Running::last_words).collect::<Vec<_>>().join("\n")
     }
+}
+
+/// Returns the lines that give a node Kafka's defaults, for a comparison with Kafka's recordings.
+/// The launcher chooses the number of replicas by the size of the cluster, so those keys are
+/// omitted.
+///
+/// # Errors
+/// When the file cannot be read.
+pub(super) fn kafka_defaults(root: &Path) -> Result<String> {
+    let file = fs::read_to_string(root.join("config/kafka-defaults.properties"))
+        .context("read Kafka's defaults")?;
+    let is_about_replicas =
+        |line: &str| line.contains("replication.factor") || line.contains("isr");
+    Ok(file.split_inclusive('\n').filter(|line| !is_about_replicas(line)).collect())
 }
 
 /// The configuration of a server that has few groups and transactions, and those without delay.

@@ -21,7 +21,7 @@ use anyhow::{Context, Result};
 use self::names::Names;
 use self::normal::Normal;
 use self::transcript::{Kind, Step, Transcript};
-use super::node::{Node, Server};
+use super::node::{Node, Server, kafka_defaults};
 use super::{program, scratch};
 use crate::workspace;
 
@@ -69,7 +69,7 @@ fn play(
     let data = scratch.join("data").display().to_string();
     let directories = directories.replace("DATA", &data);
     let further = format!("log.dirs={directories}\noffsets.topic.num.partitions=1\n{properties}");
-    let node = Node::start_with(root, Server::Klamm, scratch, &further)?;
+    let node = Node::start_with(root, Server::Klamm, scratch, &(kafka_defaults(root)? + &further))?;
     let names = Names::new(node.address(), node.controller_address(), data);
     let mut player = Player {
         root: root.to_owned(),
