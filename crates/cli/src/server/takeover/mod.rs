@@ -8,6 +8,7 @@
 
 mod cluster_metadata;
 mod configuration;
+mod defaults;
 mod directories;
 mod principals;
 mod report;
@@ -80,6 +81,7 @@ async fn check(sources: &Sources<'_>) -> Report {
     let image = cluster_metadata::check(&config, &mut report);
     image.iter().for_each(|image| transactions::check(&config, image, &mut report));
     let effective = image.as_ref().map(|it| configuration::with_dynamic(&config, it, &mut report));
+    defaults::check(effective.as_ref().unwrap_or(&config), &mut report);
     let subjects = stores::check(&disk, &config, effective.as_ref(), &mut report).await;
     if is_complete {
         principals::check(&config, &subjects, image.as_ref(), &mut report);
