@@ -50,4 +50,4 @@ pub use cluster::{run_cluster, run_cluster_with_failing_disks, run_cluster_with_
 pub use cores::{CoresCounters, CoresOutcome, run_cores};
 pub use counters::Counters;
 pub use history::Violation;
-pub use simulation::{Outcome, run};
+pub use simulation::{Outcome, run, run_power_cuts};

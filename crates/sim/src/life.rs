@@ -131,6 +131,8 @@ impl<'a> Life<'a> {
                 if gave_up || end == End::CleanStop {
                     faults.heal();
                     self.stop(node).await;
+                } else {
+                    self.leave_unsynced_records().await;
                 }
                 faults.heal();
                 drop(clients);
@@ -235,6 +237,16 @@ impl<'a> Life<'a> {
             self.parts.tell_time();
         }
         false
+    }
+
+    /// Holds up the last fsyncs of some lives. The simulated disk has no latency, so a crash would
+    /// otherwise hardly ever come between an append and its fsync.
+    async fn leave_unsynced_records(&self) {
+        let random = self.parts.random("last fsyncs");
+        if happens(&random, 70) {
+            self.run.world.disk.stall_syncs();
+            self.parts.sleep_ms(between(&random, 1, 500)).await;
+        }
     }
 
     /// Without faults, every client has to make progress, and none notices that the controller

@@ -7,7 +7,7 @@ use crate::life::{self, LifeKind, LifePlan, Run};
 use crate::panics;
 use crate::random::{self, between};
 use crate::workload::Workload;
-use crate::world::World;
+use crate::world::{World, has_default_flushing};
 
 /// The result of a run.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -21,14 +21,38 @@ pub struct Outcome<C = Counters> {
 
 /// Runs a seed with this number of faults.
 pub fn run(seed: u64, steps: u32) -> Outcome {
+    run_lives(seed, lives(seed, steps))
+}
+
+/// Cuts the power of a node without flush keys `count` times. Some of the cuts come in the life
+/// after a kill. The run uses the first seed from `seed` on that sets no flush key.
+pub fn run_power_cuts(mut seed: u64, count: u32) -> Outcome {
+    while !has_default_flushing(seed) {
+        seed += 1;
+    }
+    let random = random::stream(seed, "lives");
+    let mut lives = Vec::new();
+    for _ in 0..count {
+        if random::happens(&random, 20) {
+            lives.push(LifeKind::Faulty { fault_count: 0, end: End::Kill });
+        }
+        let fault_count = between(&random, 0, 1) as u32;
+        lives.push(LifeKind::Faulty { fault_count, end: End::PowerLoss });
+    }
+    run_lives(seed, lives)
+}
+
+fn run_lives(seed: u64, mut lives: Vec<LifeKind>) -> Outcome {
     panics::listen();
+    lives.extend([LifeKind::Healed, LifeKind::Read]);
     let mut run = Run {
         world: World::new(seed),
         checker: SharedChecker::default(),
         workload: Workload::new(),
     };
+    run.checker.lock().syncs_sole_copy = has_default_flushing(seed);
     let mut before = None;
-    for (number, kind) in (0..).zip(lives(seed, steps)) {
+    for (number, kind) in (0..).zip(lives) {
         let plan = LifePlan { number, kind };
         let (end, lived) = life::live(&run, plan, before.as_ref());
         run.world.pass(lived);
@@ -46,7 +70,7 @@ pub fn run(seed: u64, steps: u32) -> Outcome {
     }
 }
 
-/// The lives of a run.
+/// The lives with faults.
 fn lives(seed: u64, steps: u32) -> Vec<LifeKind> {
     let random = random::stream(seed, "lives");
     let mut lives = Vec::new();
@@ -61,6 +85,5 @@ fn lives(seed: u64, steps: u32) -> Vec<LifeKind> {
         };
         lives.push(LifeKind::Faulty { fault_count, end });
     }
-    lives.extend([LifeKind::Healed, LifeKind::Read]);
     lives
 }

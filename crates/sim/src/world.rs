@@ -93,8 +93,13 @@ impl World {
     }
 }
 
-/// Short intervals, so that much happens in little time; otherwise Kafka's defaults, except that
-/// some seeds flush by time.
+/// Whether the node of a seed has no flush key, and therefore commits only synced records.
+pub(crate) fn has_default_flushing(seed: u64) -> bool {
+    !random::happens(&random::stream(seed, "configuration"), 50)
+}
+
+/// Short intervals, so that much happens in little time; otherwise the defaults, except that some
+/// seeds flush by time.
 fn config(seed: u64) -> BrokerConfig {
     let (client, controller) = (PORT, PORT + 1);
     let listeners = format!("PLAINTEXT://{NODE}:{client},CONTROLLER://{NODE}:{controller}");
@@ -120,7 +125,7 @@ fn config(seed: u64) -> BrokerConfig {
         "replica.high.watermark.checkpoint.interval.ms=1500".to_owned(),
         "metadata.log.max.record.bytes.between.snapshots=20000".to_owned(),
     ];
-    if random::happens(&random::stream(seed, "configuration"), 50) {
+    if !has_default_flushing(seed) {
         overrides.push("log.flush.interval.ms=700".to_owned());
     }
     let sources = Sources {

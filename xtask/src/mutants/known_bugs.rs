@@ -78,6 +78,8 @@ const TIERING: Tests = Tests { program: "node", filter: "tiering::" };
 const DELETIONS: Tests = Tests { program: "tier", filter: "deletions::" };
 const AWAY: Tests = Tests { program: "node", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
+const RECORD_SYNC: Tests = Tests { program: "storage", filter: "record_sync::" };
+const POWER_CUTS: Tests = Tests { program: "simulations", filter: "fifty_power_cuts" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
 const BALANCER: Tests = Tests { program: "inspection", filter: "balancer::automatic::" };
 const WINDOWS: Tests = Tests { program: "replica", filter: "share::" };
@@ -105,6 +107,11 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
         "The high watermark is below the log start offset."),
     bug("lost_records_are_looked_for_after_truncation", "KAFKA-19474", REPLICA,
         "The loss of committed records in an unclean election is not reported."),
+    bug("sole_copies_are_committed_without_fsync", "Kafka's default", POWER_CUTS,
+        "A power cut of a single node loses records that were acknowledged with acks=all.")
+        .not_simulated(),
+    bug("syncs_omit_the_names_of_new_segments", "fsync(2)", RECORD_SYNC,
+        "A power cut loses a new segment although its records were synced.").not_simulated(),
     bug("fenced_replicas_join_the_isr", "KIP-841, KAFKA-13916", METADATA,
         "A fenced broker joins the ISR."),
     // A broker would have to restart while the leader's question about it is under way.

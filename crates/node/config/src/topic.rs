@@ -17,12 +17,18 @@ use crate::schemas::{SchemaValidation, SubjectRule};
 use crate::settings::Settings;
 use crate::value::Value;
 
+/// The keys of a topic that say when its log is fsynced.
+const FLUSH_KEYS: [&str; 2] = ["flush.messages", "flush.ms"];
+
 /// The configuration of one topic. Times are in milliseconds, sizes in bytes.
 #[derive(Debug, Clone, PartialEq)]
 pub struct TopicConfig {
     pub log: LogConfig,
     /// `min.insync.replicas`.
     pub min_insync_replicas: i32,
+    /// True if a record is committed only after an fsync while the ISR has one member. That is the
+    /// case unless the topic, the broker or the cluster sets a flush key, to whatever value.
+    pub syncs_sole_copy: bool,
     pub schemas: SchemaValidation,
 }
 
@@ -60,7 +66,9 @@ impl TopicDefaults {
         if has_tier {
             values.check_local_retention()?;
         }
-        let config = values.config(has_tier);
+        let mut flush_keys = FLUSH_KEYS.into_iter().flat_map(topic_synonyms);
+        let has_flush_key = flush_keys.any(|(name, _)| settings.given(name).is_some());
+        let config = values.config(has_tier, !has_flush_key);
         Ok(Self { values, config, has_tier })
     }
 
@@ -81,13 +89,15 @@ impl TopicDefaults {
             return self.config.clone();
         }
         let mut values = self.values.clone();
+        let mut syncs_sole_copy = self.config.syncs_sole_copy;
         for (name, text) in own {
             let Some(key) = topic_key(name) else { continue };
             let value = Value::parse(key, text).ok();
+            syncs_sole_copy &= value.is_none() || !FLUSH_KEYS.contains(&key.name);
             let value = value.or_else(|| deletes_nothing(key.name));
             values.0.extend(value.map(|value| (key.name, value)));
         }
-        values.config(self.has_tier)
+        values.config(self.has_tier, syncs_sole_copy)
     }
 
     /// Checks values that a topic would have of its own.
@@ -348,13 +358,14 @@ impl TopicValues {
         }
     }
 
-    fn config(&self, has_tier: bool) -> TopicConfig {
+    fn config(&self, has_tier: bool, syncs_sole_copy: bool) -> TopicConfig {
         let rule = |switch, strategy| {
             SubjectRule::from_class(self.text(strategy)).filter(|_| self.boolean(switch))
         };
         TopicConfig {
             log: self.log_config(has_tier),
             min_insync_replicas: i32::try_from(self.integer("min.insync.replicas")).unwrap_or(1),
+            syncs_sole_copy,
             schemas: SchemaValidation {
                 key: rule("confluent.key.schema.validation", "confluent.key.subject.name.strategy"),
                 value: rule(

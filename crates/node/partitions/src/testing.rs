@@ -3,7 +3,7 @@
 #![allow(clippy::unwrap_used, reason = "a failure here fails a test")]
 
 use crate::{AppliedReplicas, PartitionParts, PartitionSettings, Partitions, ProduceAppend};
-use config::BrokerConfig;
+use config::{Base, BrokerConfig, Sources};
 use context::broker_peers::BrokerPeers;
 use context::environment::Environment;
 use context::metadata_cache::{MetadataCache, Published};
@@ -59,6 +59,14 @@ pub async fn load_logs(environment: &Environment, paths: &[&str]) -> Arc<LogDire
     Arc::new(loaded.unwrap().0)
 }
 
+/// A configuration under which a sole replica commits records without the upkeep task that would
+/// sync them.
+fn config_without_fsync() -> BrokerConfig {
+    let overrides = &[format!("log.flush.interval.messages={}", i64::MAX)];
+    let base = Base::Standalone(Path::new("/data"));
+    BrokerConfig::load(&Sources { base, environment: &[], overrides }).unwrap().0
+}
+
 /// Parts with empty metadata, in the epoch of [`broker`](context::testing::records::broker).
 pub fn partition_parts(environment: &Environment, logs: Arc<LogDirectories>) -> PartitionParts {
     let (connector, metadata) = (environment.plaintext_connector(), Arc::default());
@@ -74,7 +82,7 @@ pub fn partition_parts(environment: &Environment, logs: Arc<LogDirectories>) -> 
         environment: environment.clone(),
         metadata,
         logs,
-        topic_configs: Arc::new(BrokerConfig::standalone(Path::new("/data")).unwrap()),
+        topic_configs: Arc::new(config_without_fsync()),
         telemetry: Arc::default(),
         broker_epoch: Arc::new(AtomicI64::new(10)),
     }

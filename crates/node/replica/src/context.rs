@@ -52,6 +52,18 @@ pub trait LogView {
         false
     }
 
+    /// Returns the offset of the first record that a power failure could lose, if this log must not
+    /// be the only copy of such a record once it is committed. Returns `None` if all records are
+    /// synced, or if the topic's flush settings accept the loss.
+    fn first_volatile_offset(&self) -> Option<Offset> {
+        None
+    }
+
+    /// Returns whether a reassignment is under way that will delete all other replicas.
+    fn becomes_sole_copy(&self) -> bool {
+        false
+    }
+
     /// Returns the last stable offset for the given high watermark: the offset below which no
     /// transaction is open.
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset;

@@ -19,6 +19,9 @@ pub enum Effect {
     /// The high watermark has advanced to this offset, so consumers and coordinators may read the
     /// records below it.
     HighWatermarkMoved(Offset),
+    /// Fsync all records of the log in the background, then call [`crate::Partition::on_moved`].
+    /// Appends may continue meanwhile, and one fsync may serve several of these effects.
+    SyncRecords,
     /// Send this ISR change to the controller, and pass the response to
     /// [`crate::Partition::on_alter_partition_answer`].
     AlterPartition(AlterPartition),

@@ -1,8 +1,9 @@
 //! Invariant: a committed offset that is fetched is one that was committed, and no commit that had
 //! been acknowledged before the fetch began had been begun after that one was acknowledged.
 //!
-//! After a start the fetched offset is exactly the last commit in the log of the coordinator. A
-//! power loss may remove commits that were not synced; the rest of the log counts from then on.
+//! After a start the fetched offset is exactly the last commit in the log of the coordinator. On a
+//! node with a flush key, a power loss may remove commits that were not synced; the rest of the log
+//! counts from then on.
 
 use super::{Checker, End, PartitionId};
 use std::collections::BTreeMap;
@@ -109,6 +110,7 @@ impl Checker {
             self.violate(NAME, &key.0, &message);
         }
         if end == Some(End::PowerLoss)
+            && !self.syncs_sole_copy
             && let Some(commits) = self.commits.get_mut(key)
         {
             let kept = |number: u64| in_log.is_some_and(|commit| commit.number == number);

@@ -2,7 +2,7 @@
 //! compacted), a fetch begins at the requested record, and every record was written by a producer
 //! or ends a transaction, in a batch with a valid checksum.
 
-use super::{Checker, PartitionId};
+use super::{Checker, Known, PartitionId};
 use crate::value::{Content, Marker, Value};
 use protocol::compression::Decompressor;
 use protocol::records::{BatchError, BatchHeader, Batches, EndTransactionMarker, RecordView};
@@ -49,7 +49,7 @@ impl Checker {
             }
         }
         for record in &seen {
-            self.agree(id, record.offset, record.content, false);
+            self.agree(id, record.offset, Known::read(record.content));
         }
         seen
     }

@@ -4,12 +4,14 @@
 //!   from the durable part of the disk; of the rest a prefix. The recovery points on the disk
 //!   promise no more than that.
 //! - Power loss, topics with `flush.messages=1`: all acknowledged records are there.
+//! - Power loss, no flush key: all records are there that were read, or acknowledged with
+//!   `acks=all`.
 //! - In a cluster, all records that were acknowledged or read are there, also after all nodes have
 //!   lost power at once, which only happens where every topic has `flush.messages=1`.
 //! - Topics without retention begin at offset 0.
 
 use super::density::SeenRecord;
-use super::{Checker, End, PartitionId};
+use super::{Checker, End, Known, PartitionId};
 use crate::files::logs::ScannedLog;
 use protocol::Uuid;
 use std::collections::BTreeMap;
@@ -113,12 +115,13 @@ impl Checker {
         let lost = partition.known.split_off(&log_end);
         if let Some(durable_end) = durable_end {
             let flushed = self.topics.is_flushed_at_once(id.0);
-            let kept = partition.known.values();
-            let kept = kept.filter(|known| flushed && known.acked);
+            let syncs_sole_copy = self.syncs_sole_copy;
+            let is_promised =
+                |known: &Known| flushed && known.acked || syncs_sole_copy && known.is_committed;
+            let kept = partition.known.values().filter(|known| is_promised(known));
             self.counters.kept_flushed += kept.count() as u64;
-            let broken = lost
-                .iter()
-                .find(|(offset, known)| **offset < durable_end || flushed && known.acked);
+            let broken =
+                lost.iter().find(|(offset, known)| **offset < durable_end || is_promised(known));
             let message = broken.map(|(offset, known)| {
                 let content = known.content;
                 format!("{content} at {offset} is gone; it was durable up to {durable_end}")

@@ -63,7 +63,9 @@ pub(crate) enum End {
 pub(crate) struct Checker {
     pub(crate) history: History,
     pub(crate) counters: Counters,
-    /// Power losses so far: each may undo changes that were not synced.
+    /// Whether the run has one node without flush keys, which must never lose a committed record.
+    pub(crate) syncs_sole_copy: bool,
+    /// The power losses so far that may have undone committed changes.
     pub(crate) power_losses: u32,
     pub(crate) topics: topics::Topics,
     partitions: BTreeMap<PartitionId, Partition>,
@@ -96,6 +98,8 @@ struct Partition {
 struct Known {
     content: Content,
     acked: bool,
+    /// Whether a consumer has read the record, or it was acknowledged with `acks=all`.
+    is_committed: bool,
 }
 
 /// Shared by all clients of a run.
@@ -153,7 +157,7 @@ impl Checker {
             End::Kill => self.counters.kills += 1,
             End::PowerLoss => {
                 self.counters.power_losses += 1;
-                self.power_losses += 1;
+                self.power_losses += u32::from(!self.syncs_sole_copy);
             }
         }
         self.record("node", &format!("{end:?}"));

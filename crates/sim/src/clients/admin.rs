@@ -69,13 +69,16 @@ impl Admin {
 
     /// Creates the topics that every run begins with; returns whether they exist.
     pub(crate) async fn create_first_topics(&mut self) -> bool {
+        // Without flush keys, transactions must survive a power loss with no setting at all.
+        let is_default = self.parts.syncs_sole_copy();
         for topic in &FIRST_TOPICS {
-            let created = self.create(topic.name, topic.partition_count, topic.configs);
+            let configs = if is_default && topic.name == COPIES { &[] } else { topic.configs };
+            let created = self.create(topic.name, topic.partition_count, configs);
             if !created.await {
                 return false;
             }
         }
-        if self.parts.only_broker().is_some() && self.parts.copier_count() > 0 {
+        if self.parts.only_broker().is_some() && !is_default && self.parts.copier_count() > 0 {
             for (name, partition_count) in COORDINATOR_TOPICS {
                 if !self.create(name, partition_count, &DURABLE).await {
                     return false;

@@ -81,12 +81,18 @@ impl ClientParts {
         first.filter(|_| self.brokers.len() == 1)
     }
 
-    /// The number of clients with transactions. On one node there are some where the coordinators'
-    /// logs are flushed with each append: elsewhere a power loss may take back one half of a
-    /// transaction.
+    /// Whether the run has one node without flush keys, which commits only synced records.
+    pub(crate) fn syncs_sole_copy(&self) -> bool {
+        self.only_broker().is_some() && crate::world::has_default_flushing(self.seed)
+    }
+
+    /// The number of clients with transactions. One node that flushes by time has some only where
+    /// the coordinators' logs are flushed with each append: elsewhere a power loss may take back
+    /// one half of a transaction.
     pub(crate) fn copier_count(&self) -> u32 {
         let is_durable = random::happens(&random::stream(self.seed, "coordinators"), 70);
-        if is_durable || self.only_broker().is_none() { COPIER_COUNT } else { 0 }
+        let is_safe = is_durable || self.syncs_sole_copy() || self.only_broker().is_none();
+        if is_safe { COPIER_COUNT } else { 0 }
     }
 
     /// `transaction.timeout.ms`, with room for the round trips of a transaction.

@@ -114,7 +114,10 @@ impl Sending {
         let told = answer.decode().ok().as_ref().and_then(batch::told);
         match told {
             Some(told) if told.error == ErrorCode::NONE => {
-                checker.acked(self.target.id, told.base_offset, &self.values);
+                match self.acks {
+                    1 => checker.acked_by_leader(self.target.id, told.base_offset, &self.values),
+                    _ => checker.acked(self.target.id, told.base_offset, &self.values),
+                }
                 checker.got_on(&format!("producer {}", self.values[0].producer));
             }
             Some(told) => {

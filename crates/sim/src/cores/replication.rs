@@ -82,6 +82,7 @@ impl World {
                 Effect::AskLeaderOffsets { leader, epoch } => {
                     self.ask_offsets(at, partition, leader, epoch);
                 }
+                Effect::SyncRecords => unreachable!("the cores have Kafka's flush settings"),
                 Effect::ReadTier { .. } => unreachable!("no log of the cores is tiered"),
                 Effect::AdvanceLogStart(start) => {
                     if let Some(replica) = self.broker(at).replicas.get_mut(&partition) {

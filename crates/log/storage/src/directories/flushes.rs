@@ -1,7 +1,7 @@
-//! The background flushes of logs: after a segment roll, for `flush.messages` and `flush.ms`, and
-//! when the logs of a directory together hold too much unflushed data.
+//! The background flushes of logs: after a segment roll, for `flush.ms`, and when the logs of a
+//! directory together hold too much unflushed data.
 //!
-//! Flushes that a producer or a fetcher waits for happen elsewhere.
+//! The fsyncs that a request waits for, as with `flush.messages`, happen elsewhere.
 //!
 //! Invariant: a flush check normally visits only the logs that have changed or are waiting for a
 //! flush. It visits all logs of a directory only when the directory has too much unflushed data, so

@@ -233,9 +233,10 @@ impl Loader<'_> {
         survey: &Survey,
     ) -> Result<Vec<CheckpointError>, DiskError> {
         let mark = directory.path().join(CleanShutdown::FILE_NAME);
-        if if_there(self.disk.remove_file(&mark).await)?.is_some() {
-            self.disk.sync_directory(directory.path()).await?;
-        }
+        if_there(self.disk.remove_file(&mark).await)?;
+        // A killed process leaves no marker, but may have created a partition's directory whose
+        // name is not durable yet. A power failure would then lose even the synced records.
+        self.disk.sync_directory(directory.path()).await?;
         let mut malformed = directory.load_checkpoints(self.disk.as_ref()).await?;
         malformed.extend(directory.load_inventory(self.disk.as_ref(), survey).await?);
         malformed.extend(directory.load_segment_inventory(self.disk.as_ref()).await?);

@@ -1,15 +1,17 @@
-//! Flushes a log: fsyncs the appended records and advances the recovery point. Closing a log
-//! performs a final flush.
+//! Flushes a log: fsyncs the appended records with their indexes, and advances the recovery point.
+//! Closing a log performs a final flush. Requests wait only for the cheaper sync in [`record_sync`].
 //!
 //! Appends continue while the files are fsynced. A flush holds the writer lock only to write the
 //! buffered index entries, and those writes only go to the page cache.
+
+mod record_sync;
 
 use std::path::Path;
 use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::state::{State, floor_index};
+use super::state::floor_index;
 use super::writer::Writer;
 use super::{Log, LogError};
 use crate::producer_state;
@@ -18,23 +20,13 @@ use crate::segment::{Segment, unless_full};
 /// The state that the flush lock guards, which records how much of the log's metadata is durable.
 #[derive(Debug, Default)]
 pub(super) struct Flushed {
-    /// The value of [`State::names_changes`] that the last fsync of the partition's directory has
-    /// covered.
+    /// The value of `State::names_changes` that the last flush has covered.
     pub(super) names_changes: u64,
     /// The latest leader epoch in `leader-epoch-checkpoint`, and that epoch's start offset.
     pub(super) latest_epoch: Option<(LeaderEpoch, Offset)>,
     /// True if `leader-epoch-checkpoint` is outdated because the disk was full, so that the next
     /// flush must rewrite the file.
     pub(super) lacks_epochs: bool,
-}
-
-/// The choice between fsyncing the files of a segment one after another or concurrently.
-#[derive(Clone, Copy)]
-pub(super) enum Syncs {
-    InTurn,
-    /// The files are fsynced concurrently, which lowers the latency of a flush that acknowledgments
-    /// are waiting for.
-    Concurrent,
 }
 
 /// The segments and producer snapshots that one flush has to make durable.
@@ -56,7 +48,7 @@ impl Log {
     /// directory offline, because it is then unknown which bytes have reached the disk.
     pub async fn flush(&self, up_to: Offset, now_ms: i64) -> Result<(), LogError> {
         let mut flushed = self.flushing.lock().await;
-        self.flush_locked(&mut flushed, up_to, Syncs::InTurn, now_ms).await
+        self.flush_locked(&mut flushed, up_to, now_ms).await
     }
 
     /// Flushes the whole log as periodic background work. Does nothing while a move to another log
@@ -66,11 +58,11 @@ impl Log {
         let Some(mut flushed) = self.lock_flushing_for_upkeep().await else {
             return Ok(());
         };
-        self.flush_locked(&mut flushed, end, Syncs::InTurn, now_ms).await
+        self.flush_locked(&mut flushed, end, now_ms).await
     }
 
-    /// Ensures that all records below `up_to` are durable. If a flush is needed, flushes the whole
-    /// log, so that concurrent callers share one fsync (group commit).
+    /// Ensures that the recovery point has reached `up_to`. If a flush is needed, flushes the whole
+    /// log, so that concurrent callers share one flush.
     ///
     /// # Errors
     /// Fails in the same cases as [`Self::flush`].
@@ -80,7 +72,7 @@ impl Log {
             return Ok(());
         }
         let all = Offset(i64::MAX);
-        self.flush_locked(&mut flushed, all, Syncs::Concurrent, now_ms).await
+        self.flush_locked(&mut flushed, all, now_ms).await
     }
 
     /// Flushes the log up to `up_to` for a caller that holds the flush lock. The writer lock is
@@ -89,7 +81,6 @@ impl Log {
         &self,
         flushed: &mut Flushed,
         up_to: Offset,
-        syncs: Syncs,
         now_ms: i64,
     ) -> Result<(), LogError> {
         let stop_timer = self.health_mut().flush_timer.get().map(|timer| timer.start());
@@ -98,30 +89,17 @@ impl Log {
             self.begin_flush(&mut writer, up_to).await?
         };
         let has_records = !flush.segments.is_empty();
-        self.finish_flush(flush, flushed, syncs, now_ms).await?;
+        self.finish_flush(flush, flushed, now_ms).await?;
         if let Some(stop) = stop_timer.filter(|_| has_records) {
             stop();
         }
         Ok(())
     }
 
-    /// Returns the offset up to which records may be committed and exposed to readers. On a leader,
-    /// records for which `flush.messages` requires a flush are excluded until that flush completes,
-    /// because a power failure could lose them after a reader has acted on them.
-    pub fn committable_end_offset(&self) -> Offset {
-        let state = self.lock();
-        state.exposed_to.max(state.recovery_point)
-    }
-
-    /// Returns whether at least `flush.messages` records are unflushed.
-    pub fn is_flush_due_by_count(&self) -> bool {
-        self.lock().is_flush_due_by_count()
-    }
-
     /// Returns whether this log needs a flush, regardless of other logs. A flush is due while a
     /// sealed segment or a producer snapshot is not durable, as after a roll. If records are
-    /// unflushed, a flush is also due when `flush.messages` or `flush.ms` is reached, and when a
-    /// compacted log has so much unflushed data that its next roll would be slow.
+    /// unflushed, a flush is also due when `flush.ms` is reached, and when a compacted log
+    /// has so much unflushed data that its next roll would be slow.
     pub fn is_flush_due(&self, now_ms: i64) -> bool {
         let state = self.lock();
         if !state.unsynced_seals.is_empty() || !state.snapshots.unsaved.is_empty() {
@@ -130,8 +108,7 @@ impl Log {
         let waited_ms = now_ms.saturating_sub(state.flushed_ms);
         let is_due_by_time = state.config.flush_ms.is_some_and(|flush_ms| waited_ms >= flush_ms);
         let waits = state.log_end.offset > state.recovery_point;
-        waits
-            && (is_due_by_time || state.is_flush_due_by_count() || state.is_flush_due_before_roll())
+        waits && (is_due_by_time || state.is_flush_due_before_roll())
     }
 
     /// Returns an upper bound for the bytes of unflushed batches, or 0 if all records are flushed.
@@ -183,7 +160,7 @@ impl Log {
         if needs_seal && !flush.segments.iter().any(|segment| Arc::ptr_eq(segment, &active)) {
             flush.segments.push(active);
         }
-        self.finish_flush(flush, &mut flushed, Syncs::InTurn, now_ms).await?;
+        self.finish_flush(flush, &mut flushed, now_ms).await?;
         writer.closed = true;
         self.unmark_epochs(&mut writer).await
     }
@@ -237,16 +214,11 @@ impl Log {
         &self,
         flush: Flush,
         flushed: &mut Flushed,
-        syncs: Syncs,
         now_ms: i64,
     ) -> Result<(), LogError> {
         self.save_new_epochs(flushed).await?;
         for segment in &flush.segments {
-            let synced = match syncs {
-                Syncs::InTurn => segment.sync().await,
-                Syncs::Concurrent => segment.sync_concurrently().await,
-            };
-            synced.map_err(|error| self.sync_failed(error))?;
+            segment.sync().await.map_err(|error| self.sync_failed(error))?;
         }
         let saved_count = self.save_taken_snapshots(&flush).await?;
         if flush.names_changes > flushed.names_changes {
@@ -265,6 +237,7 @@ impl Log {
         // rewritten during this flush.
         assert!(flush.target <= state.log_end.offset, "the log was not truncated meanwhile");
         state.recovery_point = state.recovery_point.max(flush.target);
+        state.note_synced(flush.target, flush.names_changes);
         state.unflushed_bytes = state.unflushed_bytes.saturating_sub(flush.bytes);
         state.flushed_ms = now_ms;
         Ok(())
@@ -300,13 +273,5 @@ impl Log {
             }
         }
         Ok(flush.snapshots.len())
-    }
-}
-
-impl State {
-    pub(super) fn is_flush_due_by_count(&self) -> bool {
-        let unflushed = self.log_end.offset.0 - self.recovery_point.0;
-        let limit = self.config.flush_messages;
-        limit.is_some_and(|messages| unflushed >= messages)
     }
 }

@@ -246,6 +246,7 @@ impl Loader<'_> {
             is_removal_unsynced: false,
             log_end,
             recovery_point: loaded.recovery_point,
+            synced_end: loaded.recovery_point,
             flushed_ms: options.now_ms,
             unflushed_bytes,
             exposed_to: log_end_offset,
@@ -258,6 +259,7 @@ impl Loader<'_> {
             // Files that startup has renamed or deleted are not durable yet, so make the next flush
             // fsync the directory, unless nothing has changed.
             names_changes: u64::from(!is_untouched),
+            synced_names_changes: 0,
             cleaned_to: None,
             truncations: 0,
             is_starting_over: false,

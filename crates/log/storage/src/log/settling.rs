@@ -7,7 +7,6 @@
 
 use protocol::ids::Offset;
 
-use super::flush::Syncs;
 use super::{Log, LogError};
 use crate::disk::{DiskError, DiskErrorKind};
 
@@ -41,7 +40,7 @@ impl Log {
             let state = self.lock();
             (state.log_end.offset, state.flushed_ms)
         };
-        self.flush_locked(&mut flushed, end, Syncs::InTurn, flushed_ms).await
+        self.flush_locked(&mut flushed, end, flushed_ms).await
     }
 
     /// Records that the recovery point `saved` was checkpointed. If the log was waiting for that

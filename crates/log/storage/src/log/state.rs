@@ -36,12 +36,15 @@ pub(super) struct State {
     pub(super) is_removal_unsynced: bool,
     pub(super) log_end: LogEnd,
     pub(super) recovery_point: Offset,
+    /// The offset below which records survive a power failure. The offset is never below the
+    /// recovery point, which also waits for the indexes.
+    pub(super) synced_end: Offset,
     pub(super) flushed_ms: i64,
     /// An upper bound for the bytes of batches that are not flushed yet. The value serves only to
     /// decide whether a flush is worthwhile.
     pub(super) unflushed_bytes: u64,
-    /// The offset below which records may be exposed even if they are not flushed yet. Later
-    /// records must first wait for the flush that `flush.messages` requires.
+    /// The offset below which records may be exposed even if they are not synced yet. Later
+    /// records must first wait for the fsync that `flush.messages` requires.
     pub(super) exposed_to: Offset,
     pub(super) recent: RecentBatches,
     pub(super) epochs: LeaderEpochs,
@@ -53,6 +56,8 @@ pub(super) struct State {
     /// A counter that is incremented to request an fsync of the partition's directory, after files
     /// were created, renamed or deleted. A flush fsyncs the directory if the counter has grown.
     pub(super) names_changes: u64,
+    /// The value of `names_changes` that the last fsync of the partition's directory has covered.
+    pub(super) synced_names_changes: u64,
     /// The offset up to which the log cleaner has compacted the log, or `None` if the log was never
     /// compacted or the cleaner's checkpointed offset was discarded at startup.
     pub(super) cleaned_to: Option<Offset>,
@@ -148,6 +153,7 @@ impl State {
         self.log_start_offset = self.log_start_offset.min(log_end.offset);
         self.tiered_end = self.tiered_end.min(log_end.offset);
         self.recovery_point = self.recovery_point.min(log_end.offset);
+        self.synced_end = self.synced_end.min(log_end.offset);
         self.exposed_to = log_end.offset;
         self.awaited_recovery_point =
             self.awaited_recovery_point.map(|awaited| awaited.min(log_end.offset));

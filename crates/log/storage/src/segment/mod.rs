@@ -320,20 +320,6 @@ impl Segment {
         self.transactions.sync().await
     }
 
-    /// Fsyncs the same files as [`Self::sync`], but concurrently, so that the latency is that of
-    /// one fsync. This occupies up to four of the device's concurrent I/O slots, so background
-    /// flushes of many logs do not use this method.
-    pub(crate) async fn sync_concurrently(&self) -> Result<(), DiskError> {
-        let (log, offsets, times, aborted) = tokio::join!(
-            biased;
-            self.log.sync(),
-            self.offset_index.sync(),
-            self.time_index.sync(),
-            self.transactions.sync(),
-        );
-        log.and(offsets).and(times).and(aborted)
-    }
-
     /// Fsyncs only the `.log` file, not the indexes.
     pub(crate) async fn sync_log(&self) -> Result<(), DiskError> {
         self.log.sync().await

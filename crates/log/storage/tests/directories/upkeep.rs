@@ -106,21 +106,17 @@ fn logs_are_flushed_when_they_are_due() {
     run(async {
         let node = Node::start(&disk).await;
         let by_time = LogConfig { flush_ms: Some(100), ..config() };
-        let by_count = LogConfig { flush_messages: Some(2), ..config() };
         let by_time = create(&node, "a-0", 1001, by_time).await;
-        let by_count = create(&node, "b-0", 1002, by_count).await;
         let by_roll = create(&node, "c-0", 1003, config()).await;
         append(&by_time, "x").await;
-        append(&by_count, "x").await;
         append(&by_roll, "x").await;
         let upkeep = node.flush_due(NOW_MS + 99).await;
         assert_eq!((upkeep.count, upkeep.next_due_ms), (0, Some(NOW_MS + 100)));
-        append(&by_count, "x").await;
         while by_roll.log().segment_count() == 1 {
             append(&by_roll, "x").await;
         }
         let upkeep = node.flush_due(NOW_MS + 100).await;
-        assert_eq!((upkeep.count, upkeep.next_due_ms), (3, None));
+        assert_eq!((upkeep.count, upkeep.next_due_ms), (2, None));
         assert!(upkeep.failures.is_empty());
         for partition in node.logs.partitions() {
             let log = partition.log();

@@ -359,6 +359,8 @@ impl Loggers for Levels {
 impl TopicConfigs for ByName {
     fn of_topic(&self, topic: &TopicName, image: &MetadataImage) -> TopicConfig {
         let mut config = self.0.of_topic(topic, image);
+        // This node has no upkeep task that would sync the records.
+        config.syncs_sole_copy = false;
         match topic.as_str() {
             "compacted" => config.log.compact = true,
             "stamped" => config.log.log_append_time = true,

@@ -35,7 +35,8 @@ pub(super) const TOPIC_KEYS: &[ConfigKey] = keys! {
     "file.delete.delay.ms", Long, Is("60000"), AtLeast(0), ClusterWide, Used,
         "Delay between renaming a deleted segment and removing it from disk.";
     "flush.messages", Long, Is("9223372036854775807"), AtLeast(1), ClusterWide, Used,
-        "Number of records after which the log is flushed to disk (fsync).";
+        "Number of records after which the log is flushed to disk (fsync). If no flush key is set, \
+         a partition with one in-sync replica commits records only after an fsync.";
     "flush.ms", Long, Is("9223372036854775807"), AtLeast(0), ClusterWide, Used,
         "Maximum time before an appended record is flushed to disk (fsync).";
     "follower.replication.throttled.replicas", List, Is(""), ThrottledReplicas, ClusterWide, Used,

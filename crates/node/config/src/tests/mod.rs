@@ -3,6 +3,7 @@
 mod balancer;
 mod describing;
 mod dynamic;
+mod flushing;
 mod listeners;
 mod loading;
 mod placeholders;

@@ -232,7 +232,9 @@ impl LocalPartition {
                 deadline_ms: context.now.monotonic_ms.saturating_add(timeout_ms),
             };
             let waiting = state.core.await_ack(context, admission, condition)?;
-            Ok(state.ack(waiting))
+            let ack = state.ack(waiting);
+            self.syncs.note_append(&ack, size_bytes);
+            Ok(ack)
         })
     }
 
@@ -242,7 +244,7 @@ impl LocalPartition {
     fn flush_hidden(&self, end: Offset) -> bool {
         let is_hidden = self.log().committable_end_offset() < end;
         if is_hidden {
-            self.request_flush(end);
+            self.request_sync();
         }
         is_hidden
     }

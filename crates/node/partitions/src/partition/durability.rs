@@ -76,9 +76,15 @@ impl LocalPartition {
         if registration.has_other_replicas && !self.is_log_empty() {
             outcomes.push(self.add_to_inventory().await.map_err(LogError::Disk));
         }
+        self.syncs.becomes_sole_copy.store(self.is_sole_target(), Ordering::Relaxed);
         // Records that were recovered after the process was killed may exist only in the page
-        // cache.
-        outcomes.push(self.flush_if_required().await);
+        // cache. A sole replica syncs them before it leads, so that its first high watermark covers
+        // all records that were committed before.
+        let is_sole_replica = !registration.has_other_replicas && !self.is_leader();
+        match is_sole_replica && self.syncs.protects_sole_copy.load(Ordering::Relaxed) {
+            true => outcomes.push(self.log().sync_records().await),
+            false => outcomes.push(self.flush_if_required().await),
+        }
         for error in outcomes.iter().filter_map(|outcome| outcome.as_ref().err()) {
             self.on_log_error(error);
         }
@@ -90,12 +96,22 @@ impl LocalPartition {
         self.shared.request_flush_checks();
     }
 
-    /// Flushes the log if `flush.messages` requires it.
+    /// Syncs the records if `flush.messages` requires it.
     pub(super) async fn flush_if_required(&self) -> Result<(), LogError> {
         let log = self.log();
         if !log.is_flush_due_by_count() {
             return Ok(());
         }
-        Box::pin(log.flush_unless_durable(log.log_end_offset(), self.shared.wall_ms())).await
+        Box::pin(log.sync_records()).await
+    }
+
+    /// Returns true if a reassignment is removing all replicas but this one.
+    fn is_sole_target(&self) -> bool {
+        let local = self.shared.parts.settings.local.0;
+        self.shared.latest.registration(self.id()).is_some_and(|registration| {
+            let (replicas, removed) = (&registration.replicas, &registration.removing_replicas);
+            let kept = replicas.iter().filter(|replica| !removed.contains(replica));
+            !removed.is_empty() && kept.eq([&local])
+        })
     }
 }

@@ -67,11 +67,16 @@ impl LocalPartition {
             if state.candidacy.is_sidelined(is_impaired, is_reported_lost) {
                 return None;
             }
+            // Look for unsynced records before the state machine does. Otherwise a background flush
+            // could end in between, and no sync would resume the deferred fetch.
+            let log = context.log;
+            let may_wait_for_sync = log.is_flush_required()
+                || log.becomes_sole_copy() && log.first_volatile_offset().is_some();
             let next = state.core.next_fetch(context);
             if next.is_none() && state.core.is_following() {
                 self.is_fetch_deferred.store(true, Ordering::Relaxed);
-                if context.log.is_flush_required() {
-                    self.request_flush(context.log.log_end_offset());
+                if may_wait_for_sync {
+                    self.request_sync();
                 }
             }
             next

@@ -41,6 +41,7 @@ use tracing::warn;
 
 use context::telemetry::TopicMetrics;
 
+use super::awaited_flushes::SyncState;
 use super::in_doubt::AppendsInDoubt;
 use super::log_effects::LogEffect;
 use super::produce_window::{ProduceWindow, Unreplicated};
@@ -80,6 +81,7 @@ pub struct LocalPartition {
     /// True if a write to this log has failed for lack of space since the disk became full. The
     /// flag is set only for a log that may use the disk's reserved space.
     pub(super) lacks_space: AtomicBool,
+    pub(super) syncs: SyncState,
     pub(super) saved_records: SavedRecordsWatch,
     pub(super) lifecycle: tokio::sync::RwLock<()>,
     state: Mutex<State>,
@@ -106,6 +108,8 @@ pub(super) struct State {
     /// True if a follower has just become slow, and the task that warns the operator has not been
     /// notified yet.
     has_new_slow_follower: bool,
+    /// True if the state machine has asked for an fsync that is not yet requested.
+    needs_sync: bool,
     pub(super) candidacy: Candidacy,
     pub(super) absence: LastCaughtUp,
     pub(super) stuck_reads: StuckReads,
@@ -150,6 +154,7 @@ impl LocalPartition {
             is_fetch_deferred: AtomicBool::new(false),
             is_exchanging: AtomicBool::new(false),
             lacks_space: AtomicBool::new(false),
+            syncs: SyncState::default(),
             saved_records: SavedRecordsWatch::default(),
             lifecycle: tokio::sync::RwLock::new(()),
             state: Mutex::new(State {
@@ -162,6 +167,7 @@ impl LocalPartition {
                 proposed: None,
                 confirmed_at: None,
                 has_new_slow_follower: false,
+                needs_sync: false,
                 candidacy: Candidacy::new(integrity),
                 absence: LastCaughtUp::default(),
                 stuck_reads: StuckReads::default(),
@@ -349,7 +355,7 @@ impl LocalPartition {
     }
 
     /// Runs `act` on the locked state, with a context built from `image`. Then queues any ISR
-    /// proposal and schedules the state machine's next deadline.
+    /// proposal or fsync, and schedules the state machine's next deadline.
     pub(super) fn with_core_under<T>(
         &self,
         image: &MetadataImage,
@@ -362,7 +368,7 @@ impl LocalPartition {
         let context = Context {
             successors: &successors,
             now: parts.environment.clock.now(),
-            log: &LogAdapter { log: self.log() },
+            log: &LogAdapter { log: self.log(), syncs: &self.syncs },
             brokers: &BrokersOf(image),
             local_broker_epoch: self.shared.local_broker_epoch(),
             replica_lag_time_max_ms: parts.settings.replica_lag_time_max_ms,
@@ -380,6 +386,9 @@ impl LocalPartition {
         }
         if std::mem::take(&mut state.has_new_slow_follower) {
             self.shared.with_slow_followers.add(self.id);
+        }
+        if std::mem::take(&mut state.needs_sync) {
+            self.request_sync();
         }
         self.schedule(&mut state, &context);
         outcome
@@ -428,6 +437,7 @@ impl State {
         for effect in effects {
             match effect {
                 Effect::Wake(id, wake) => self.wake(id, wake),
+                Effect::SyncRecords => self.needs_sync = true,
                 Effect::AlterPartition(change) => self.proposed = Some(change),
                 Effect::FollowerIsSlow(_) => self.has_new_slow_follower = true,
                 // No action is needed. The state machine emits separate `Wake` effects for the

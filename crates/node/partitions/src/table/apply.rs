@@ -329,9 +329,10 @@ impl Partitions {
         let config = configs.of_topic(&partition.topic_partition().topic, image);
         partition.log().update_config(config.log);
         // New flush settings also apply to records that are in the log already.
-        if partition.log().next_flush_ms().is_some() || partition.log().is_flush_due_by_count() {
+        if partition.log().next_flush_ms().is_some() {
             partition.schedule_flush_check();
         }
+        partition.configure_syncs(config.syncs_sole_copy);
         partition.set_min_insync_replicas(config.min_insync_replicas);
         partition.set_schema_validation(config.schemas);
     }

@@ -40,7 +40,7 @@ async fn replicate(node: &Node) {
 /// The offset that the next fetch reports, and the offset below which records are on disk.
 fn reported_and_synced(node: &Node) -> (Option<i64>, i64) {
     let partition = node.find(0);
-    (partition.next_fetch().map(|next| next.fetch_offset.0), partition.log().recovery_point().0)
+    (partition.next_fetch().map(|next| next.fetch_offset.0), partition.log().synced_end_offset().0)
 }
 
 #[tokio::test(start_paused = true)]

@@ -12,5 +12,6 @@ mod offsets;
 mod read_errors;
 mod replication;
 mod silent_directory;
+mod sole_copy;
 mod starts_and_stops;
 mod upkeep;

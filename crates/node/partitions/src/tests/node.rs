@@ -15,8 +15,8 @@ use tokio::time::Instant;
 
 use crate::testing::{apply, follower_fetch, load_logs, partition_parts};
 use crate::{
-    Ack, AppliedReplicas, Found, LocalPartition, PartitionRead, Partitions, ProduceAppend,
-    ProduceFailure, ReadLimits, UpkeepSettings,
+    Ack, AppliedReplicas, Found, LocalPartition, PartitionParts, PartitionRead, Partitions,
+    ProduceAppend, ProduceFailure, ReadLimits, UpkeepSettings,
 };
 use context::clock::WallClock;
 use context::environment::Environment;
@@ -59,11 +59,20 @@ impl WallClock for VirtualWallClock {
 }
 
 impl Node {
-    /// Starts on a disk, with what lies on it.
+    /// Starts on a disk, with what lies on it. A sole replica commits records without an fsync.
     pub(super) async fn start(disk: &Arc<SimulatedDisk>) -> Self {
+        Self::start_with(disk, |_| ()).await
+    }
+
+    /// The same with changed parts.
+    pub(super) async fn start_with(
+        disk: &Arc<SimulatedDisk>,
+        change: impl FnOnce(&mut PartitionParts),
+    ) -> Self {
         let environment = environment(disk, VirtualWallClock(Instant::now()));
         let logs = load_logs(&environment, &PATHS).await;
-        let parts = partition_parts(&environment, logs);
+        let mut parts = partition_parts(&environment, logs);
+        change(&mut parts);
         Self {
             disk: Arc::clone(disk),
             metadata: Arc::clone(&parts.metadata),

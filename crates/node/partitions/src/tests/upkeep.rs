@@ -229,8 +229,7 @@ async fn a_record_that_an_earlier_flush_has_left_hidden_is_flushed_for_its_retry
         appended.await.unwrap().1
     };
     let _first = send().await;
-    // As if the flush had not been asked for, and one had ended that began before "b".
-    node.partitions.shared.awaited_flushes.next().await;
+    // A flush ends that began before "b", so that no flush is due by count any more.
     partition.log().flush(Offset(1), WALL_MS).await.unwrap();
     let upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
     send().await.wait().await.unwrap();

@@ -183,12 +183,12 @@ impl Worker {
                 }
                 asked = self.partitions.shared.awaited_flushes.next() => asked,
             };
-            for flush in asked {
+            for id in asked {
                 let (partitions, report) = (Arc::clone(&self.partitions), Arc::clone(&self.report));
                 flushes.spawn_boxed(async move {
-                    if let Some(partition) = partitions.online(flush.partition) {
+                    if let Some(partition) = partitions.online(id) {
                         let name = partition.topic_partition();
-                        flush.carry_out(&partition, |error| report(name, error)).await;
+                        partition.serve_sync_requests(|error| report(name, error)).await;
                     }
                 });
             }

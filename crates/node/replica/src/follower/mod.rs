@@ -17,6 +17,8 @@
 //!   high watermark, so the replica saves them permanently.
 //! - A fetch acknowledges all records below its offset, so the follower does not fetch while
 //!   `flush.messages` requires an fsync.
+//! - A reassignment to a single replica deletes the other replicas as soon as that replica joins
+//!   the ISR. Such a follower therefore syncs its records before each fetch that could let it join.
 //! - A replica that has lagged outside the ISR counts as catching up until it joins the ISR or the
 //!   leader epoch ends, so that the partition does not switch fetchers with every response.
 
@@ -48,6 +50,9 @@ pub(crate) struct Follower {
     refetched_from: Option<Offset>,
     step: Step,
     membership: Membership,
+    /// True if the log ended below the high watermark of the leader's last response, so that the
+    /// next fetch cannot let the follower join the ISR.
+    is_behind: bool,
     /// The waiting fetches of consumers that read from this follower.
     waiters: Waiters,
 }
@@ -162,6 +167,7 @@ impl Follower {
             refetched_from: None,
             step: Step::Fetching,
             membership: if is_in_sync { Membership::InSync } else { Membership::Outside },
+            is_behind: false,
             waiters,
         };
         let Some(leader) = assignment.leader else {
@@ -376,7 +382,11 @@ impl Follower {
         context: &Context<'_>,
         state: &ReplicaState,
     ) -> Option<NextFetch> {
-        self.position(context, state).filter(|_| !context.log.is_flush_required())
+        let log = context.log;
+        let may_become_sole_copy = !self.is_behind && log.becomes_sole_copy();
+        let must_sync = log.is_flush_required()
+            || may_become_sole_copy && log.first_volatile_offset().is_some();
+        self.position(context, state).filter(|_| !must_sync)
     }
 
     /// Returns the fetch that continues at the log end. Unlike `next_fetch`, this method ignores a
@@ -504,7 +514,8 @@ impl Follower {
         effects: &mut Vec<Effect>,
     ) {
         let reached = high_watermark.min(context.log.log_end_offset());
-        if reached < high_watermark {
+        self.is_behind = reached < high_watermark;
+        if self.is_behind {
             self.note_lag();
         }
         if reached > state.high_watermark {

@@ -9,6 +9,9 @@
 //!   proposed), the followers that are caught up and eligible to join, and the followers that have
 //!   been offered the leadership. The leader's own log counts only up to its committable end
 //!   offset.
+//! - While the leader is the only member of the committed ISR, the high watermark passes no
+//!   volatile record, which is a record that a power failure could lose. The leader also syncs the
+//!   records that were committed before the ISR shrank. Kafka waits for no fsync here.
 //! - The high watermark never decreases. While the ISR is smaller than `min.insync.replicas`, the
 //!   high watermark advances only to keep up with the log start offset (KIP-966).
 //! - Every event that can satisfy a waiter ends with `settle`, so that no satisfied waiter keeps
@@ -252,7 +255,12 @@ impl Leader {
         // Call `committed_offset` first, and read the log end afterward. A concurrent append may
         // finish between the two reads, and only this order guarantees that `committed` is not
         // above `log_end`.
-        let committed = self.committed_offset(context);
+        let mut committed = self.committed_offset(context);
+        // For the same reason, look for volatile records only now, so that none is overlooked.
+        if let Some(volatile) = self.first_endangered_offset(context) {
+            committed = committed.min(volatile);
+            effects.push(Effect::SyncRecords);
+        }
         let log_end = context.log.log_end_offset();
         let moved = committed.max(context.log.log_start_offset());
         if moved > state.high_watermark {
@@ -442,6 +450,17 @@ impl Leader {
         let counted = counted.filter(|(broker, _)| self.is_waited_for(context, **broker));
         let ends = counted.map(|(_, follower)| follower.log_end_offset.unwrap_or(Offset::ZERO));
         ends.fold(own_end, Offset::min)
+    }
+
+    /// Returns the offset of the first record that a power failure of this machine alone could lose.
+    /// A follower that is only proposed for the ISR does not count, because the controller might not
+    /// elect that follower.
+    fn first_endangered_offset(&self, context: &Context<'_>) -> Option<Offset> {
+        mutant!(sole_copies_are_committed_without_fsync { return None });
+        match self.isr.committed.len() {
+            1 => context.log.first_volatile_offset(),
+            _ => None,
+        }
     }
 
     /// Returns whether the high watermark waits for `broker`. That is the case if the replica is in

@@ -518,10 +518,10 @@ fn a_flush_is_due_by_count_by_time_and_after_a_roll() {
     assert!(!fixture.log.is_flush_due(NOW_MS + 99));
     assert!(fixture.log.is_flush_due(NOW_MS + 100));
     fixture.append(Records::plain(&[NOW_MS]).build()).unwrap();
-    assert!(fixture.log.is_flush_due(NOW_MS));
+    assert!(fixture.log.is_flush_due_by_count());
     run(fixture.log.flush(Offset(1), NOW_MS)).unwrap();
     assert_eq!(fixture.log.recovery_point(), Offset(1));
-    assert!(!fixture.log.is_flush_due(NOW_MS));
+    assert!(!fixture.log.is_flush_due_by_count() && !fixture.log.is_flush_due(NOW_MS));
     run(fixture.log.roll(NOW_MS)).unwrap();
     assert!(fixture.log.is_flush_due(NOW_MS));
     run(fixture.log.flush(Offset(2), NOW_MS)).unwrap();

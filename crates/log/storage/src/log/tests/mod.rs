@@ -10,6 +10,7 @@ mod files;
 mod formats;
 mod model;
 mod reads;
+mod record_sync;
 mod repair;
 mod saved;
 mod startup_damage;

@@ -25,7 +25,7 @@ use storage::directories::{LogDirectories, TopicIdPartition};
 use storage::log::{Log, RetentionTime};
 use tokio::sync::watch;
 
-use super::awaited_flushes::AwaitedFlush;
+use super::awaited_flushes::SyncState;
 use super::tiering::RemoteTier;
 use context::broker_peers::BrokerPeers;
 use context::effective_config::TopicConfigs;
@@ -84,8 +84,8 @@ pub(crate) struct PartitionsShared {
     pub(crate) suspects: Suspects,
     pub(crate) parts: PartitionParts,
     pub(crate) deadlines: Deadlines,
-    /// The queue of flushes that requests are waiting for, and that must run immediately.
-    pub(crate) awaited_flushes: Mailbox<AwaitedFlush>,
+    /// The queue of partitions whose records must be synced immediately, because requests wait.
+    pub(crate) awaited_flushes: Mailbox<TopicIdPartition>,
     /// The queue of partitions whose fetcher assignment must be updated, for example because they
     /// have started or stopped following a leader.
     pub(crate) followed: Mailbox<TopicIdPartition>,
@@ -163,6 +163,7 @@ impl PartitionsShared {
 /// An adapter that gives a partition's state machine a read-only view of the log's current state.
 pub(crate) struct LogAdapter<'a> {
     pub(crate) log: &'a Log,
+    pub(super) syncs: &'a SyncState,
 }
 
 impl LogView for LogAdapter<'_> {
@@ -184,6 +185,15 @@ impl LogView for LogAdapter<'_> {
 
     fn is_flush_required(&self) -> bool {
         self.log.is_flush_due_by_count()
+    }
+
+    fn first_volatile_offset(&self) -> Option<Offset> {
+        let is_protected = self.syncs.protects_sole_copy.load(Ordering::Relaxed);
+        is_protected.then(|| self.log.first_unsynced_offset()).flatten()
+    }
+
+    fn becomes_sole_copy(&self) -> bool {
+        self.syncs.becomes_sole_copy.load(Ordering::Relaxed)
     }
 
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset {

@@ -61,7 +61,6 @@ impl Node {
         let environment = &plane.environment;
         let partitions = Partitions::start(PartitionParts {
             metadata: Arc::clone(&plane.cache),
-            topic_configs: Arc::new(config()),
             ..partition_parts(environment, load_logs(environment, &["/data"]).await)
         });
         let groups = Arc::new(Groups::new((&config()).into(), environment.clone()));

@@ -29,9 +29,7 @@ use context::testing::records::{broker, election, partition, topic, topic_config
 use context::testing::requests::{join_request, offset_fetch_group};
 use metadata::topic_names::CONSUMER_OFFSETS;
 use partitions::testing::{apply, load_logs, partition_parts};
-use partitions::{
-    AppliedReplicas, LocalPartition, PartitionParts, Partitions, ProduceAppend, ReadLimits,
-};
+use partitions::{AppliedReplicas, LocalPartition, Partitions, ProduceAppend, ReadLimits};
 
 pub(super) use context::testing::environment::NODE as LOCAL;
 
@@ -68,10 +66,7 @@ impl Node {
     pub(super) async fn start(disk: &Arc<SimulatedDisk>) -> Self {
         let environment = environment(disk, StoppedClock(NOON_MS));
         let logs = load_logs(&environment, &["/d"]).await;
-        let parts = PartitionParts {
-            topic_configs: Arc::new(config()),
-            ..partition_parts(&environment, logs)
-        };
+        let parts = partition_parts(&environment, logs);
         Self {
             disk: Arc::clone(disk),
             metadata: Arc::clone(&parts.metadata),
