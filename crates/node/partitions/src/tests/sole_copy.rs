@@ -48,8 +48,12 @@ fn committed_and_synced(partition: &LocalPartition) -> (i64, i64) {
 }
 
 fn isr(members: &[i32]) -> MetadataRecord {
-    let (topic_id, isr) = (TOPIC_ID, Some(members.to_vec()));
-    MetadataRecord::PartitionChange(PartitionChangeRecord { topic_id, isr, ..Default::default() })
+    MetadataRecord::PartitionChange(PartitionChangeRecord {
+        topic_id: TOPIC_ID,
+        partition_id: 0,
+        isr: Some(members.to_vec()),
+        ..PartitionChangeRecord::default()
+    })
 }
 
 #[tokio::test(start_paused = true)]

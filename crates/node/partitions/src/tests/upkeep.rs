@@ -101,9 +101,9 @@ async fn records_are_on_disk_before_their_acknowledgement_where_few_may_be_lost(
     node.apply(&[config("flush.messages", "2")]).await;
     let partition = node.find(0);
     append_acked(&partition, "a").await;
-    assert_eq!(partition.log().recovery_point(), Offset(0));
+    assert_eq!(partition.log().synced_end_offset(), Offset(0));
     append_acked(&partition, "b").await;
-    assert_eq!(partition.log().recovery_point(), Offset(2));
+    assert_eq!(partition.log().synced_end_offset(), Offset(2));
     upkeep.end().await;
 }
 
@@ -120,7 +120,7 @@ async fn records_that_wait_for_a_flush_are_shown_when_they_are_on_disk() {
         assert_eq!(partition.high_watermark(), shown);
         ack.wait().await.unwrap();
         let end = partition.log().log_end_offset();
-        assert_eq!((partition.high_watermark(), partition.log().recovery_point()), (end, end));
+        assert_eq!((partition.high_watermark(), partition.log().synced_end_offset()), (end, end));
         append_acked(&partition, "c").await;
         assert_eq!(partition.high_watermark(), end.next());
     }
