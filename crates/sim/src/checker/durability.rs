@@ -114,8 +114,8 @@ impl Checker {
         partition.log_start = log_start.max(partition.log_start);
         let lost = partition.known.split_off(&log_end);
         if let Some(durable_end) = durable_end {
-            let flushed = self.topics.is_flushed_at_once(id.0);
             let syncs_sole_copy = self.syncs_sole_copy;
+            let flushed = self.topics.is_flushed_at_once(id.0, syncs_sole_copy);
             let is_promised =
                 |known: &Known| flushed && known.acked || syncs_sole_copy && known.is_committed;
             let kept = partition.known.values().filter(|known| is_promised(known));

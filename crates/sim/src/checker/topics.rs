@@ -63,8 +63,12 @@ impl Topics {
         self.find(id).is_some_and(|topic| topic.name.starts_with("brief"))
     }
 
-    pub(super) fn is_flushed_at_once(&self, id: Uuid) -> bool {
-        let prompt = |name: &str| name.starts_with("prompt") || name.starts_with("copies");
+    /// Whether a topic has `flush.messages=1`. The topic of the copies needs that setting only on a
+    /// node that does not sync a sole copy.
+    pub(super) fn is_flushed_at_once(&self, id: Uuid, syncs_sole_copy: bool) -> bool {
+        let prompt = |name: &str| {
+            name.starts_with("prompt") || name.starts_with("copies") && !syncs_sole_copy
+        };
         self.find(id).is_some_and(|topic| prompt(&topic.name))
     }
 }
