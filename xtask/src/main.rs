@@ -70,7 +70,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
         [--page [--all]] [--program PATH [--commit ID]] [--null PATH]
         [txn | cluster | rates | neighbors | failover | tls | acls | client | streams | connect]
         [zookeeper | console | groups | growth | schemas | tiered | --slow-disk | --scale]
-        [balance | --recovery | --build | --again]
+        [balance | fsync | --recovery | --build | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--all] [the same options]
                            measure beside another build of klamm, or for streams of load-streams;

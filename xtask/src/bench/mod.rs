@@ -15,6 +15,7 @@ mod clients;
 mod cluster;
 mod counts;
 mod failover;
+mod fsync;
 mod growth;
 mod lifecycle;
 mod load;
@@ -273,6 +274,7 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
             }
         }
         Chosen::Failover => bench.rounds(options, failover::visit, record)?,
+        Chosen::Fsync => bench.rounds(options, fsync::visit, record)?,
         Chosen::Growth => bench.rounds(options, growth::visit, record)?,
         Chosen::Tls => bench.rounds(options, tls::visit, record)?,
         Chosen::Acls => bench.rounds(options, acls::visit, record)?,

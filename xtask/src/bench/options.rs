@@ -30,6 +30,8 @@ pub(super) enum Chosen {
     Neighbors,
     /// Three nodes of which one fails, in rounds.
     Failover,
+    /// One node with and without fsync, in rounds.
+    Fsync,
     /// The cost of a record as the load grows in one dimension, in rounds.
     Growth,
     /// Transfers and new connections over TLS, in rounds.
@@ -208,6 +210,7 @@ impl Options {
                 "--commit" => options.commit = Some(value()?.clone()),
                 "--null" => options.null = Some(value()?.into()),
                 "--all" => options.has_all_servers = true,
+                "fsync" => options.choose(Chosen::Fsync)?,
                 "growth" => options.choose(Chosen::Growth)?,
                 "tls" => options.choose(Chosen::Tls)?,
                 "acls" => options.choose(Chosen::Acls)?,
@@ -272,6 +275,7 @@ impl Options {
                 | Chosen::Connect
                 | Chosen::Console
                 | Chosen::Failover
+                | Chosen::Fsync
                 | Chosen::Groups
                 | Chosen::Growth
                 | Chosen::Neighbors
@@ -285,8 +289,8 @@ impl Options {
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for acls, balance, cluster, connect, console, failover, groups, \
-             growth, neighbors, rates, schemas, streams, tiered, txn, zookeeper and --scale"
+            "read --only: it is for acls, balance, cluster, connect, console, failover, fsync, \
+             groups, growth, neighbors, rates, schemas, streams, tiered, txn, zookeeper and --scale"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
@@ -348,7 +352,7 @@ impl Options {
             is_first,
             "read arguments: one of txn, cluster, rates, neighbors, failover, tls, acls, client, \
              streams, connect, console, zookeeper, groups, growth, schemas, tiered, balance, \
-             --recovery, --slow-disk, --scale, --build, --again"
+             fsync, --recovery, --slow-disk, --scale, --build, --again"
         );
         self.chosen = chosen;
         Ok(())

@@ -33,6 +33,8 @@ pub(super) const CIPHER_SUITE: &str = "ssl.cipher.suites=TLS_AES_256_GCM_SHA384\
 pub(super) const SCRAM_MODULE: &str = "org.apache.kafka.common.security.scram.ScramLoginModule";
 /// Further properties of all clusters of three brokers.
 pub(super) const MIN_ISR: &str = "min.insync.replicas=2\n";
+/// Kafka's default, which Klamm's only node needs in order to omit fsync too.
+const WITHOUT_FSYNC: &str = "log.flush.interval.messages=9223372036854775807\n";
 const ANSWER_MAX: Duration = Duration::from_secs(1);
 /// ApiVersions, version 0, correlation id 7, no client id, after its length.
 const API_VERSIONS: [u8; 14] = [0, 0, 0, 10, 0, 18, 0, 0, 0, 0, 0, 7, 0xff, 0xff];
@@ -70,7 +72,7 @@ impl Server {
             Self::Klamm | Self::Beside => Product::Klamm,
             Self::Null => Product::Null { partitions: PARTITIONS, arguments: Vec::new() },
         };
-        (self, Program::new(product, path, &PROFILE))
+        (self, Program::new(product, path, &PROFILE).with_single_node_properties(WITHOUT_FSYNC))
     }
 }
 

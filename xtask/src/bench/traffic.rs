@@ -31,8 +31,12 @@ const MICROSECONDS: f64 = 1e6;
 
 /// Produces many records as fast as possible.
 pub(super) fn produce(visit: &Visit) -> Result<Vec<Figure>> {
+    produce_with_acks(visit, "1")
+}
+
+pub(super) fn produce_with_acks(visit: &Visit, acks: &str) -> Result<Vec<Figure>> {
     visit.load.create(TOPIC, PARTITIONS)?;
-    let work = || visit.load.produce(TOPIC, visit.size.records, "1");
+    let work = || visit.load.produce(TOPIC, visit.size.records, acks);
     visit.meter.produce(|| sync_logs(visit.server.data(), TOPIC), work)
 }
 

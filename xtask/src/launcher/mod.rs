@@ -144,7 +144,8 @@ impl Running {
     ) -> Result<Self> {
         let mut options = vec!["--standalone"];
         options.extend(credentials.iter().flat_map(|credential| ["--add-scram", credential]));
-        program.format(folder, properties, &options)?;
+        let properties = [program.single_node_properties, properties].concat();
+        program.format(folder, &properties, &options)?;
         Self::start(program, folder, port)
     }
 

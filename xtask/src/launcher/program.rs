@@ -53,11 +53,17 @@ pub(crate) struct Program {
     product: Product,
     path: PathBuf,
     wrapper: Vec<String>,
+    /// The lines that the configuration of a single node has in addition to the usual lines.
+    pub(super) single_node_properties: &'static str,
 }
 
 impl Program {
     pub(crate) const fn new(product: Product, path: PathBuf, profile: &'static Profile) -> Self {
-        Self { profile, product, path, wrapper: Vec::new() }
+        Self { profile, product, path, wrapper: Vec::new(), single_node_properties: "" }
+    }
+
+    pub(crate) fn with_single_node_properties(&self, properties: &'static str) -> Self {
+        Self { single_node_properties: properties, ..self.clone() }
     }
 
     /// The program with a command, such as `env`, that executes its server in the same process.
