@@ -1,5 +1,5 @@
 //! Flushes a log: fsyncs the appended records with their indexes, and advances the recovery point.
-//! Closing a log performs a final flush. Requests wait only for the cheaper sync in [`record_sync`].
+//! Closing a log performs a final flush. Requests wait only for the cheaper `record_sync`.
 //!
 //! Appends continue while the files are fsynced. A flush holds the writer lock only to write the
 //! buffered index entries, and those writes only go to the page cache.

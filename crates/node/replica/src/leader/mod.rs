@@ -452,9 +452,9 @@ impl Leader {
         ends.fold(own_end, Offset::min)
     }
 
-    /// Returns the offset of the first record that a power failure of this machine alone could lose.
-    /// A follower that is only proposed for the ISR does not count, because the controller might not
-    /// elect that follower.
+    /// Returns the offset of the first record that a power failure of this machine alone could
+    /// lose. A follower that is only proposed for the ISR does not count, because the controller
+    /// might not elect that follower.
     fn first_endangered_offset(&self, context: &Context<'_>) -> Option<Offset> {
         mutant!(sole_copies_are_committed_without_fsync { return None });
         match self.isr.committed.len() {

@@ -109,8 +109,8 @@ impl Log {
         }
     }
 
-    /// Succeeds if `error` means only that a segment was removed or the directory was renamed during
-    /// the sync, which must then start again. Reports any other error as a failed fsync.
+    /// Succeeds if `error` means only that a segment was removed or the directory was renamed
+    /// during the sync, which must then start again. Reports any other error as a failed fsync.
     async fn check_replaced(&self, sync: &RecordSync, error: DiskError) -> Result<(), LogError> {
         if error.kind() == DiskErrorKind::NotFound {
             // The files change before the state does, so wait until the writer has finished.
