@@ -31,7 +31,7 @@ mod throttling;
 
 use super::followed::{FetcherProgress, Followed, Work};
 use super::lanes::Lanes;
-use super::messages::{self, FetchBounds, Follower};
+use super::messages::{self, Follower};
 use super::refusals::Refusals;
 use super::session::{FetchSession, SessionRequest};
 use crate::{FollowerStep, LocalPartition, Mailbox};
@@ -470,9 +470,7 @@ impl Fetcher {
         }
         let timeout = Duration::from_millis(settings.timeout_ms);
         let follower = self.parts.follower();
-        let bounds =
-            FetchBounds { wait_ms, bytes_max: self.catching_up.bytes_max(settings.bytes_max) };
-        let request = |version| messages::fetch(follower, asked, settings, bounds, version);
+        let request = |version| messages::fetch(follower, asked, settings, wait_ms, version);
         self.progress.count_request();
         Ok(peer.ask(timeout, request).await?)
     }

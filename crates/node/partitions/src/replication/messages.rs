@@ -36,18 +36,11 @@ pub(super) enum LogBound {
     End = -1,
 }
 
-/// The maximum wait time and the maximum response size of one Fetch request.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct FetchBounds {
-    pub(super) wait_ms: i32,
-    pub(super) bytes_max: i32,
-}
-
 pub(super) fn fetch(
     follower: Follower,
     asked: &SessionRequest,
     settings: &FetchingConfig,
-    bounds: FetchBounds,
+    wait_ms: i32,
     version: i16,
 ) -> FetchRequest<'static> {
     let mut topics: Vec<FetchTopic<'_>> = Vec::new();
@@ -67,9 +60,9 @@ pub(super) fn fetch(
     FetchRequest {
         replica_id: if has_state { -1 } else { follower.id.0 },
         replica_state: if has_state { state } else { ReplicaState::default() },
-        max_wait_ms: bounds.wait_ms,
+        max_wait_ms: wait_ms,
         min_bytes: settings.bytes_min,
-        max_bytes: bounds.bytes_max,
+        max_bytes: settings.bytes_max,
         session_id: asked.session_id,
         session_epoch: asked.session_epoch,
         topics,

@@ -3,6 +3,7 @@
 
 use super::throttling::without_one;
 use super::*;
+use net::transport::memory::MemoryFaults;
 
 const METRICS: &str = "klamm.metrics.listener={address}:9404";
 
@@ -116,4 +117,21 @@ async fn a_follower_keeps_its_connection_if_one_for_new_partitions_is_refused() 
     append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
     assert_eq!(cluster.registered(), (1, vec![1, 2, 3]));
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn slow_round_trips_do_not_shrink_the_fetches_of_a_catch_up() {
+    let (mut cluster, id) = without_one("", 500).await;
+    let delay = Duration::from_millis(100);
+    let faults = MemoryFaults { delay_max: delay, window_bytes: 16 << 20, ..Default::default() };
+    cluster.machines.network.set_faults(faults);
+    let leader = replica(&cluster.brokers[cluster.leader()]).unwrap();
+    cluster.brokers.push(cluster.machines.start(id, "").await.unwrap());
+    let mut ends = std::collections::BTreeSet::new();
+    while ends.last() != Some(&leader.log().log_end_offset()) {
+        ends.extend(replica(&cluster.brokers[2]).map(|it| it.log().log_end_offset()));
+        pass(SECOND / 1000).await;
+    }
+    // A fetch has room for about 100 of the values.
+    assert!(ends.len() <= 6, "{ends:?}");
 }

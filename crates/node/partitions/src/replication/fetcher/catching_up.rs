@@ -1,7 +1,7 @@
 //! Paces replicas that are catching up. Replicas that lack committed records take *turns*: a group
-//! of them fetches one *portion* (a response of limited size), and then all of them *rest*, that
-//! is, stay out of the fetches for a short time. During the rest, the fetcher serves the replicas
-//! that have caught up, and the disks and CPUs are free for other work.
+//! of them fetches one response, and then all of them *rest*, that is, stay out of the fetches for
+//! a short time. During the rest, the fetcher serves the replicas that have caught up, and the
+//! disks and CPUs are free for other work.
 //!
 //! Replication quotas are in `throttling`.
 //!
@@ -9,7 +9,7 @@
 //! - A replica that has all committed records never rests, because its next fetch brings it into
 //!   the ISR.
 //! - A replica must be able to gain on its leader, so the rest is skipped if the leader's log grows
-//!   quickly.
+//!   quickly. For the same reason, a slow response never reduces the size of the next fetch.
 
 use super::Fetcher;
 use super::throttling::is_in_sync;
@@ -19,10 +19,6 @@ use std::time::Duration;
 use storage::directories::TopicIdPartition;
 use tokio::time::Instant;
 
-/// The target duration of one catch-up fetch, unless three network round trips take longer. A short
-/// fetch delays the records of in-sync replicas only a little.
-const PORTION_TIME: Duration = Duration::from_millis(2);
-const PORTION_BYTES_MIN: i32 = 128 << 10;
 /// The initial and lowest value of the limit on the number of lagging replicas that share one
 /// catch-up fetch.
 const TURN_COUNT_MIN: usize = 8;
@@ -58,10 +54,9 @@ struct Round {
     has_slow: bool,
 }
 
-/// The adaptive size of catch-up responses, and the delay between catch-up fetches.
+/// The number of replicas in a catch-up fetch, and the delay between catch-up fetches.
 #[derive(Debug)]
 struct Pace {
-    portion_bytes: i32,
     /// The maximum number of lagging replicas that are added to one catch-up fetch. The limit
     /// doubles whenever all replicas of a fetch catch up, so that thousands of slightly lagging
     /// replicas need only a few round trips.
@@ -74,12 +69,7 @@ struct Pace {
 
 impl Default for Pace {
     fn default() -> Self {
-        Self {
-            portion_bytes: PORTION_BYTES_MIN,
-            turn_count: TURN_COUNT_MIN,
-            shortest: Duration::MAX,
-            rests_until: None,
-        }
+        Self { turn_count: TURN_COUNT_MIN, shortest: Duration::MAX, rests_until: None }
     }
 }
 
@@ -109,19 +99,6 @@ impl Queue {
 }
 
 impl Pace {
-    /// Adapts the size of catch-up responses after a catch-up fetch has lasted for `taken`.
-    fn note_portion(&mut self, taken: Duration) {
-        self.shortest = self.shortest.min(taken);
-        // Aim for at least three round-trip times, because small responses would leave a
-        // high-latency connection idle.
-        let aim = PORTION_TIME.max(self.shortest * 3);
-        if taken > aim {
-            self.portion_bytes = (self.portion_bytes / 2).max(PORTION_BYTES_MIN);
-        } else if taken < aim / 2 {
-            self.portion_bytes = self.portion_bytes.saturating_mul(2);
-        }
-    }
-
     /// Delays the next catch-up fetch by half of the time that the last catch-up fetch took beyond
     /// the round-trip time.
     fn rest(&mut self, taken: Duration, now: Instant) {
@@ -139,17 +116,6 @@ impl CatchingUp {
     pub(super) fn remove(&mut self, id: TopicIdPartition) {
         self.unknown.remove(&id);
         self.behind.remove(id);
-    }
-
-    /// Returns the size limit for the next fetch response. The limit is `configured`, but is capped
-    /// at the adaptive catch-up size while replicas that lag, or whose lag is unknown, are being
-    /// fetched.
-    pub(super) fn bytes_max(&self, configured: i32) -> i32 {
-        let is_over = self.unknown.is_empty() && self.behind.is_empty();
-        if is_over || self.are_resting {
-            return configured;
-        }
-        self.pace.portion_bytes.min(configured)
     }
 
     /// Returns the lagging replicas to add to the next fetch, which may be none. Returns `Err` with
@@ -184,12 +150,11 @@ impl CatchingUp {
     }
 
     /// Finishes the current response, and returns true if the response left a replica lagging. In
-    /// that case, adapts the response size, and delays the next catch-up fetch unless the leader's
-    /// log grows quickly.
+    /// that case, delays the next catch-up fetch unless the leader's log grows quickly.
     fn end_turn(&mut self, taken: Duration, now: Instant) -> bool {
         let round = std::mem::take(&mut self.round);
         if round.has_behind {
-            self.pace.note_portion(taken);
+            self.pace.shortest = self.pace.shortest.min(taken);
             match round.has_slow {
                 true => self.pace.rests_until = None,
                 false => self.pace.rest(taken, now),
@@ -234,7 +199,7 @@ impl Fetcher {
     }
 
     /// Treats the requested replicas that the response omitted as caught up, unless they are known
-    /// to lag. Otherwise, an idle partition would keep the response size limited forever.
+    /// to lag. Otherwise, an idle partition would keep its turn forever.
     pub(super) fn note_omitted(&mut self) {
         self.catching_up.unknown.retain(|id| {
             let lag = self.progress.find(*id).and_then(|followed| followed.lag());
@@ -266,28 +231,6 @@ mod tests {
 
     fn id(partition: i32) -> TopicIdPartition {
         TopicIdPartition { topic_id: Uuid::from_u128(1), partition }
-    }
-
-    /// The size of portions that are copied so fast, after a way of this length.
-    fn settled_portion(way: Duration, bytes_per_ms: i32) -> i32 {
-        let mut pace = Pace::default();
-        pace.note_portion(way);
-        for _ in 0..20 {
-            let copying = MS * u32::try_from(pace.portion_bytes / bytes_per_ms).unwrap();
-            pace.note_portion(way + copying);
-        }
-        pace.portion_bytes
-    }
-
-    #[test]
-    fn a_portion_takes_a_few_milliseconds_or_fills_a_long_way() {
-        const MEGABYTE: i32 = 1 << 20;
-        let near = settled_portion(MS / 2, MEGABYTE);
-        assert!((MEGABYTE..=4 * MEGABYTE).contains(&near), "{near}");
-        let slow = settled_portion(MS / 2, MEGABYTE / 100);
-        assert_eq!(slow, PORTION_BYTES_MIN);
-        let far = settled_portion(50 * MS, MEGABYTE);
-        assert!(far >= 25 * MEGABYTE, "{far}");
     }
 
     #[tokio::test(start_paused = true)]
@@ -362,16 +305,5 @@ mod tests {
             let _ = catching_up.next_turn(now + 100 * MS);
             catching_up = CatchingUp::default();
         }
-    }
-
-    #[test]
-    fn answers_are_small_only_while_somebody_catches_up() {
-        let mut catching_up = CatchingUp::default();
-        assert_eq!(catching_up.bytes_max(10 << 20), 10 << 20);
-        catching_up.insert(id(0));
-        assert_eq!(catching_up.bytes_max(10 << 20), PORTION_BYTES_MIN);
-        assert_eq!(catching_up.bytes_max(1000), 1000);
-        catching_up.remove(id(0));
-        assert_eq!(catching_up.bytes_max(10 << 20), 10 << 20);
     }
 }

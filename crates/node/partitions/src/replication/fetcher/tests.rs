@@ -93,16 +93,22 @@ async fn a_replica_that_fails_has_its_pause_while_others_catch_up() {
     }
     fetcher.update_partitions();
     assert_eq!(fetched(&fetcher), [0, 1]);
-    // Nobody else catches up any more, so answers need not be small.
-    fetcher.catching_up.remove(id(0));
-    let bytes_max = fetcher.parts.settings.bytes_max;
-    assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
+}
+
+/// A fetcher in which partition 1 lags, and waits for the end of the turn of partition 0.
+async fn fetcher_with_queue() -> Fetcher {
+    let mut fetcher = fetcher(2).await;
+    let behind = fetcher.progress.find(id(1)).unwrap();
+    behind.note_success(Offset(100));
+    assert!(fetcher.note_lag(id(1), &behind, None, 10));
+    fetcher.take_turns();
+    assert_eq!(fetched(&fetcher), [0]);
+    fetcher
 }
 
 #[tokio::test(start_paused = true)]
-async fn an_idle_partition_does_not_keep_responses_small() {
-    let mut fetcher = fetcher(1).await;
-    let bytes_max = fetcher.parts.settings.bytes_max;
+async fn an_idle_partition_does_not_keep_its_turn() {
+    let mut fetcher = fetcher_with_queue().await;
     let followed = fetcher.progress.find(id(0)).unwrap();
     followed.note_success(Offset(0));
     fetcher.note_lag(id(0), &followed, None, 0);
@@ -111,19 +117,21 @@ async fn an_idle_partition_does_not_keep_responses_small() {
     fetcher.update_partitions();
     assert_eq!(fetcher.progress.find(id(0)).unwrap().lag(), Some(0));
     fetcher.note_omitted();
-    assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
+    fetcher.take_turns();
+    assert_eq!(fetched(&fetcher), [0, 1]);
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_partition_that_leaves_while_it_is_throttled_does_not_keep_responses_small() {
-    let mut fetcher = fetcher(1).await;
+async fn a_partition_that_leaves_while_it_is_throttled_does_not_keep_its_turn() {
+    let mut fetcher = fetcher_with_queue().await;
     fetcher.held_back.insert(id(0));
     // The partition now belongs to another fetcher.
     fetcher.id.index = 1;
     fetcher.refresh(id(0));
+    fetcher.id.index = 0;
     fetcher.hold_back();
-    let bytes_max = fetcher.parts.settings.bytes_max;
-    assert_eq!(fetcher.catching_up.bytes_max(bytes_max), bytes_max);
+    fetcher.take_turns();
+    assert_eq!(fetched(&fetcher), [1]);
 }
 
 #[tokio::test(start_paused = true)]
