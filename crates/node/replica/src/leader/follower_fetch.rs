@@ -46,6 +46,7 @@ impl Leader {
         }
         let leader_end = context.log.log_end_offset();
         let mut follower = self.followers.get(&fetch.replica).copied().unwrap_or_default();
+        let previous_end = follower.log_end_offset.unwrap_or(fetch.fetch_offset);
         follower.record(Fetched {
             at_ms: context.now.monotonic_ms,
             broker_epoch: fetch.broker_epoch,
@@ -55,11 +56,17 @@ impl Leader {
             is_pacing: self.isr.committed.contains(&fetch.replica)
                 && self.pacing.waits_for(fetch.fetch_offset),
         });
+        let is_kept_out = follower.is_slow && self.keeps_slow_follower_out(context, fetch.replica);
+        if is_kept_out {
+            follower.forget_caught_up();
+        }
         self.followers.insert(fetch.replica, follower);
-        if self.check_pace(context, fetch.replica, effects) {
+        if self.check_pace(context, fetch.replica, previous_end, effects) {
             self.propose_shrink(context, state, effects);
         }
-        self.propose_expand(context, state, fetch.replica, effects);
+        if !is_kept_out {
+            self.propose_expand(context, state, fetch.replica, effects);
+        }
         self.settle(context, state, effects);
         let bounds = bounds(context.log, state.high_watermark);
         Ok(Read::Records { end_offset: leader_end, bounds })

@@ -10,6 +10,8 @@
 //! This departs from Kafka, where enough `acks=all` producers push healthy followers out of the
 //! ISR, and records are then acknowledged with fewer copies.
 
+use std::collections::VecDeque;
+
 use protocol::ids::Offset;
 use protocol::mutant;
 
@@ -18,6 +20,8 @@ use super::Acks;
 /// The largest uncommitted backlog of `acks=0` and `acks=1` records at which the producers still
 /// count as waiting for the followers.
 const UNPACED_BYTES_MAX: usize = 4 << 20;
+/// The precision with which the waits of `acks=all` requests are measured.
+const WAIT_PRECISION_MS: u64 = 50;
 
 #[derive(Debug, Default)]
 pub(super) struct Pacing {
@@ -27,6 +31,9 @@ pub(super) struct Pacing {
     /// added to `newer`, which replaces `older` once `older` is committed.
     older: Span,
     newer: Span,
+    /// The uncommitted appends with `acks=all`, oldest first. Appends in quick succession share an
+    /// entry, which has the end offset of the last append and the time of the first append.
+    waiting: VecDeque<(Offset, u64)>,
 }
 
 #[derive(Debug, Default)]
@@ -45,7 +52,18 @@ impl Pacing {
         }
     }
 
+    /// Records that an `acks=all` request begins to wait for the records below `end`.
+    pub(super) fn on_wait(&mut self, end: Offset, now_ms: u64) {
+        match self.waiting.back_mut() {
+            Some((last, since_ms)) if end <= *last || now_ms < *since_ms + WAIT_PRECISION_MS => {
+                *last = end.max(*last);
+            }
+            _ => self.waiting.push_back((end, now_ms)),
+        }
+    }
+
     pub(super) fn on_committed(&mut self, high_watermark: Offset) {
+        while self.waiting.pop_front_if(|(end, _)| *end <= high_watermark).is_some() {}
         while self.older.end <= Some(high_watermark) && self.unpaced_bytes() > 0 {
             self.older = std::mem::take(&mut self.newer);
         }
@@ -56,6 +74,12 @@ impl Pacing {
     pub(super) fn waits_for(&self, fetch_offset: Offset) -> bool {
         mutant!(fast_producers_evict_followers { return false });
         Some(fetch_offset) < self.paced_end && self.unpaced_bytes() <= UNPACED_BYTES_MAX
+    }
+
+    /// Returns since when `acks=all` requests have waited for a follower whose log ends at `end`.
+    pub(super) fn waiting_since_ms(&self, end: Offset) -> Option<u64> {
+        let first_missing = self.waiting.partition_point(|(awaited, _)| *awaited <= end);
+        self.waiting.get(first_missing).map(|(_, since_ms)| *since_ms)
     }
 
     const fn unpaced_bytes(&self) -> usize {

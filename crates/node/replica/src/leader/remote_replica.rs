@@ -3,13 +3,8 @@
 
 use protocol::ids::{BrokerEpoch, Offset};
 
-/// The longest time, on top of its round trip, that a follower may take to fetch new records and
-/// still count as keeping up.
-///
-/// A connection's pipelined produce requests are limited to about a second of work, and each
-/// request takes two fetches to commit. A slower follower therefore holds producers back, even if
-/// each of its fetches gets all records.
-const PROMPT_MS_MAX: u64 = 500;
+/// The longest round trip that the distance to a follower can explain.
+const ROUND_TRIP_MS_MAX: u64 = 1_000;
 
 /// The leader's view of one follower.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
@@ -26,18 +21,18 @@ pub(super) struct RemoteReplica {
     /// that time. An ISR member counts as caught up at the start of the leader epoch. The value is
     /// reset to `None` when the follower leaves the ISR.
     last_caught_up_ms: Option<u64>,
-    /// The latest caught-up time that the follower confirmed promptly, which means by a fetch
-    /// within [`PROMPT_MS_MAX`] plus its round trip.
-    last_kept_up_ms: Option<u64>,
     /// The shortest observed time between a fetch that returned records and the follower's next
     /// fetch.
     round_trip_ms: Option<u64>,
     /// The last time at which the follower made progress while `acks=all` producers were waiting
     /// for it.
     last_paced_ms: Option<u64>,
-    /// True if the follower has held producers back for a long time, and since then has neither
-    /// promptly reached the log end nor rejoined the ISR.
+    /// True if the follower has held producers back for a long time, and has not rejoined the ISR
+    /// since. The flag of an ISR member can be outdated.
     pub(super) is_slow: bool,
+    /// True if a request had waited long for the records that the follower's last fetch confirmed
+    /// or requested.
+    pub(super) is_late: bool,
     /// The time at which the follower last joined the ISR within this leader epoch, or 0 if it has
     /// not joined in this epoch.
     pub(super) joined_ms: u64,
@@ -86,7 +81,6 @@ impl RemoteReplica {
         *self = Self {
             broker_epoch: self.broker_epoch,
             last_caught_up_ms: is_in_sync.then_some(now_ms),
-            last_kept_up_ms: is_in_sync.then_some(now_ms),
             last_fetch_ms: now_ms,
             leader_end_at_last_fetch: Some(leader_end),
             ..Self::default()
@@ -105,7 +99,6 @@ impl RemoteReplica {
     /// has missed since.
     pub(super) const fn forget_caught_up(&mut self) {
         self.last_caught_up_ms = None;
-        self.last_kept_up_ms = None;
         self.last_paced_ms = None;
         self.leader_end_at_last_fetch = None;
     }
@@ -139,11 +132,6 @@ impl RemoteReplica {
             None
         };
         self.last_caught_up_ms = self.last_caught_up_ms.max(caught_up_ms);
-        let delay_ms_max = PROMPT_MS_MAX + self.round_trip_ms.unwrap_or(0);
-        let kept_up_ms =
-            caught_up_ms.filter(|then| fetched.at_ms.saturating_sub(*then) < delay_ms_max);
-        self.last_kept_up_ms = self.last_kept_up_ms.max(kept_up_ms);
-        self.is_slow &= kept_up_ms.is_none();
         self.leader_end_at_last_fetch = self.leader_end_at_last_fetch.max(Some(fetched.leader_end));
         self.last_fetch_ms = fetched.at_ms;
         self.log_start_offset = Some(fetched.log_start_offset);
@@ -162,7 +150,6 @@ impl RemoteReplica {
     pub(super) fn repeat_fetch(&mut self, at_ms: u64) {
         self.last_fetch_ms = self.last_fetch_ms.max(at_ms);
         self.last_caught_up_ms = self.last_caught_up_ms.max(Some(at_ms));
-        self.last_kept_up_ms = self.last_kept_up_ms.max(Some(at_ms));
     }
 
     /// Returns whether the follower has fetched within half of `lag_max_ms`, however far behind it
@@ -187,16 +174,10 @@ impl RemoteReplica {
         self.last_caught_up_ms.max(self.last_paced_ms)
     }
 
-    /// Returns whether the follower has caught up promptly (see [`PROMPT_MS_MAX`]) within the last
-    /// `ms` milliseconds. Merely making progress while producers wait does not count.
-    pub(super) fn has_reached_end_within(&self, now_ms: u64, ms: u64) -> bool {
-        self.last_kept_up_ms.is_some_and(|then| now_ms.saturating_sub(then) <= ms)
-    }
-
-    /// Returns whether the follower has made progress with `acks=all` producers waiting for it
-    /// since it was last caught up.
-    pub(super) fn is_setting_pace(&self) -> bool {
-        self.last_paced_ms > self.last_caught_up_ms
+    /// Returns the part of a request's wait that the distance to the follower explains. A record
+    /// waits for the next fetch, and the fetch after that confirms the record.
+    pub(super) fn travel_ms(&self) -> u64 {
+        2 * self.round_trip_ms.unwrap_or(0).min(ROUND_TRIP_MS_MAX)
     }
 
     /// Returns whether the follower has reached `leader_end`. If the log never had a record, the
@@ -232,11 +213,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_follower_whose_fetches_get_everything_keeps_up_unless_they_have_slowed_down() {
-        for (first_ms, keeps_up) in [(800, true), (10, false)] {
+    fn only_the_shortest_round_trip_up_to_a_second_excuses_a_wait() {
+        for (first_ms, later_ms, travel_ms) in [(800, 800, 1600), (10, 800, 20), (5000, 5000, 2000)]
+        {
             let (mut follower, mut at_ms) = (RemoteReplica::default(), 0);
             for offset in 0..50 {
-                at_ms += if offset < 3 { first_ms } else { 800 };
+                at_ms += if offset < 3 { first_ms } else { later_ms };
                 follower.record(Fetched {
                     at_ms,
                     broker_epoch: BrokerEpoch::NONE,
@@ -246,7 +228,7 @@ mod tests {
                     is_pacing: true,
                 });
             }
-            assert_eq!(follower.has_reached_end_within(at_ms, 30_000), keeps_up);
+            assert_eq!(follower.travel_ms(), travel_ms);
         }
     }
 

@@ -2,6 +2,7 @@
 
 use super::*;
 use context::findings::Finding;
+use protocol::generated::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use tokio::task::JoinSet;
 
 /// Writes ten batches per second to broker 1, while each of the `slow` followers fetches one.
@@ -72,5 +73,43 @@ async fn producers_wait_if_all_followers_are_slow_or_the_minimum_needs_them() {
             assert!(finding.message.starts_with(&format!("Broker {id} ")), "{finding:?}");
             assert!(finding.message.contains("wait for it"), "{finding:?}");
         }
+    }
+}
+
+/// Like librdkafka, the producer writes to one partition while the others are idle, so the follower
+/// reaches each log end again and again.
+#[tokio::test(start_paused = true)]
+async fn a_follower_is_judged_by_the_waits_of_single_requests_across_partitions() {
+    for (wait, isr_size) in [(3 * SECOND / 2, 2), (9 * SECOND / 10, 3)] {
+        let cluster = Cluster::start("").await;
+        let assign = |partition_index| CreatableReplicaAssignment {
+            partition_index,
+            broker_ids: vec![1, 2, 3],
+        };
+        let assignments = (0..6).map(assign).collect();
+        let load = CreatableTopic { assignments, replication_factor: -1, ..topic("load", -1) };
+        assert_eq!(create(&cluster.controller.context.controller, load).await, ErrorCode::NONE);
+        pass(SECOND).await;
+        let mut partitions = broker(&cluster.brokers[0]).partitions.all();
+        partitions.retain(|it| it.topic_partition().topic.as_str() == "load");
+        for partition in &partitions {
+            append_to(partition, &mut batch(b"prompt"), Acks::All).await.unwrap();
+        }
+        let (network, begin) = (&cluster.machines.network, Instant::now());
+        for partition in partitions.iter().cycle().take_while(|_| begin.elapsed() < 44 * SECOND) {
+            assert!(begin.elapsed() > 29 * SECOND || findings(&cluster).is_empty());
+            network.hold(address(1), address(3));
+            let mut batch = batch(b"late");
+            let release = async {
+                pass(wait).await;
+                network.release(address(1), address(3));
+            };
+            tokio::join!(append_to(partition, &mut batch, Acks::All), release).0.unwrap();
+        }
+        let published = cluster.controller.context.metadata.current();
+        let load = published.image.topics().by_name("load").unwrap();
+        let sizes: Vec<usize> = load.partitions.values().map(|it| it.isr.len()).collect();
+        assert_eq!((sizes, findings(&cluster).len()), (vec![isr_size; 6], 3 - isr_size));
+        cluster.until("the follower has rejoined", |cluster| findings(cluster).is_empty()).await;
     }
 }
