@@ -24,6 +24,8 @@ pub struct ReplicationConfig {
     pub log_directory_move_count: Option<usize>,
     /// `controlled.shutdown.enable`.
     pub controlled_shutdown: bool,
+    /// `klamm.handover.timeout.ms`.
+    pub handover_timeout_ms: u64,
     /// `leader.imbalance.check.interval.seconds`; none without `auto.leader.rebalance.enable`.
     pub leader_balance_interval_ms: Option<u64>,
     /// `unclean.leader.election.interval.ms`.
@@ -84,6 +86,7 @@ impl ReplicationConfig {
             registration_timeout_ms: settings.number("initial.broker.registration.timeout.ms")?,
             log_directory_move_count: settings.limit("num.replica.alter.log.dirs.threads")?,
             controlled_shutdown: settings.boolean("controlled.shutdown.enable")?,
+            handover_timeout_ms: settings.number("klamm.handover.timeout.ms")?,
             leader_balance_interval_ms: balances_leaders
                 .then(|| balance_interval.saturating_mul(1000)),
             unclean_election_interval_ms: settings.number("unclean.leader.election.interval.ms")?,

@@ -9,6 +9,7 @@ use config::DynamicConfig;
 use context::metadata_records::MetadataLogError;
 use metadata::VersionedRecord;
 use metadata::controller::{BrokerLiveness, BrokerSession, DamageReports, LogReports};
+use metadata::handovers::Handovers;
 use protocol::generated::metadata::MetadataRecord;
 use protocol::ids::{LeaderEpoch, Offset};
 use quorum::{Quorum, read_bootstrap};
@@ -52,6 +53,7 @@ pub(super) async fn activate(parts: &ControllerParts) -> Result<Active, WriteErr
         config: DynamicConfig::new(parts.config.as_ref().clone()),
         liveness: BrokerLiveness::on_loaded(&committed.state, rules, predecessor, now),
         log_reports: LogReports::default(),
+        handovers: Handovers::new(parts.config.replication.handover_timeout_ms),
         damage_reports: DamageReports::default(),
         token_index: metadata::controller::TokenIndex::default(),
         next_offset: committed.end_offset,

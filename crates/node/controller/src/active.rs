@@ -10,6 +10,7 @@ use metadata::controller::{
     ActivationError, BrokerLiveness, BrokerSession, Controller, ControllerState, DamageReports,
     LogReports, TokenController, TokenIndex,
 };
+use metadata::handovers::Handovers;
 use metadata::image::{ConfigResource, MetadataImage, Provenance, ReplayError};
 use protocol::ErrorCode;
 use protocol::generated::metadata::MetadataRecord;
@@ -97,8 +98,8 @@ pub(super) struct Decision {
     /// A prospective voter whose reachability must be probed first. If set, the other fields are
     /// ignored, and the request is handled again with the probe's result.
     pub(super) probe: Option<Voter>,
-    /// True if the request must be handled again after a short delay. The other fields are then
-    /// ignored.
+    /// True if the request must be handled again after a short delay. The records are then
+    /// appended first, and the other fields are ignored.
     pub(super) is_deferred: bool,
     /// True if the response is sent without waiting for the commit.
     pub(super) is_answered_at_once: bool,
@@ -123,6 +124,7 @@ pub(super) struct Active {
     pub(super) state: ControllerState,
     pub(super) liveness: BrokerLiveness,
     pub(super) log_reports: LogReports,
+    pub(super) handovers: Handovers,
     pub(super) damage_reports: DamageReports,
     pub(super) token_index: TokenIndex,
     pub(super) next_offset: Offset,

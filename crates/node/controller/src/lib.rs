@@ -44,6 +44,7 @@ mod broker_watch;
 mod channel;
 mod commits;
 mod elections;
+mod handovers;
 pub mod lifecycle;
 mod registration;
 mod request;

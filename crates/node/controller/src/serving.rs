@@ -12,7 +12,7 @@ use super::commits::{self, Answer, Waiting, refuse};
 use super::elections::ElectionTimes;
 use super::request::ControllerRequest;
 use super::voter_probes::{Probed, VoterProbes};
-use super::{api, audited};
+use super::{api, audited, handovers};
 use crate::channel::queue::CallQueue;
 use context::authorization::Change;
 use context::clock::Clock;
@@ -186,6 +186,9 @@ impl Serving {
                 return Ok(());
             }
             if decision.is_deferred {
+                if !decision.records.is_empty() {
+                    self.write_own_records(&decision.records, now).await?;
+                }
                 self.deferred.push_back((now.monotonic_ms + DEFERRAL_MS, call));
                 return Ok(());
             }
@@ -286,7 +289,7 @@ impl Serving {
         }
         let due = |(due_ms, _): &(u64, ElectionKind)| *due_ms <= now.monotonic_ms;
         if let Some((_, kind)) = self.elections.next().filter(due) {
-            let elected = self.active.controller().elect_unasked(kind);
+            let elected = handovers::elect_unasked(&mut self.active, kind, now);
             if !self.write_own_records(&elected.records, now).await? {
                 return Ok(());
             }

@@ -18,6 +18,7 @@
 
 pub mod controller;
 pub mod features;
+pub mod handovers;
 pub mod image;
 mod record;
 pub mod restore;

@@ -164,6 +164,27 @@ impl Partitions {
         online.collect()
     }
 
+    /// Prepares a controlled shutdown. From now on, all leaders acknowledge `acks=1` records only
+    /// once their followers have them. Waits for up to `timeout_ms` until the followers have the
+    /// earlier records too, and returns the number of partitions in which they do not.
+    pub async fn hand_over(&self, timeout_ms: u64) -> usize {
+        self.shared.peers.note_local_stop();
+        let mut waits = Vec::new();
+        for partition in self.all() {
+            // Taking the state lock first ensures that the log end covers every earlier
+            // acknowledgment.
+            if partition.is_leader() {
+                waits
+                    .extend(partition.await_replicas(partition.log().log_end_offset(), timeout_ms));
+            }
+        }
+        let mut late_count = 0;
+        for ack in waits {
+            late_count += usize::from(ack.wait().await == Err(ErrorCode::REQUEST_TIMED_OUT));
+        }
+        late_count
+    }
+
     /// Returns the queue of partitions whose fetcher assignment must be updated, for example
     /// because they have started or stopped following a leader, or have a new leader epoch.
     pub fn followed(&self) -> &Mailbox<TopicIdPartition> {

@@ -30,6 +30,9 @@ pub struct PartitionAssignment {
     pub successor: Option<BrokerId>,
     /// True while a reassignment adds or removes replicas.
     pub is_reassigning: bool,
+    /// The partition epoch in which the controller last announced that it will replace the leader,
+    /// if it has done so in this leader epoch.
+    pub handover_epoch: Option<PartitionEpoch>,
 }
 
 /// The error for an assignment that contradicts itself. Such an assignment is not applied.

@@ -86,10 +86,20 @@ pub struct EpochEnd {
     pub end_offset: Offset,
 }
 
-/// A read-only view of the broker registrations in the cluster metadata.
+/// A read-only view of the brokers: their registrations, and what this broker has observed.
 pub trait Brokers {
     /// Returns the state of `broker`, or `None` if the broker is not registered.
     fn state_of(&self, broker: BrokerId) -> Option<BrokerState>;
+
+    /// Returns the verdict of this broker's [`crate::Paces`] on `follower`.
+    fn pace_of(&self, _follower: BrokerId, _now_ms: u64, _lag_max_ms: u64) -> crate::Pace {
+        crate::Pace::KeepingUp
+    }
+
+    /// Returns whether this broker is about to request its controlled shutdown, or has done so.
+    fn is_local_stopping(&self) -> bool {
+        false
+    }
 }
 
 /// The state of a registered broker in the cluster metadata.

@@ -28,6 +28,8 @@ pub enum Effect {
     /// Warn the operator that this follower slows down producers.
     /// [`crate::Partition::slow_followers`] lists the follower for as long as it stays slow.
     FollowerIsSlow(BrokerId),
+    /// Record this wait in the broker's [`crate::Paces`].
+    FollowerIsLate(crate::LongWait),
     /// Complete the waiting request that has this id, with the given result.
     Wake(WaiterId, Wake),
     /// Fetch from this leader until another effect changes or stops the fetching.

@@ -54,6 +54,7 @@ mod follower;
 mod in_doubt;
 mod integrity;
 mod leader;
+mod pace;
 mod partition;
 mod plausibility;
 mod read;
@@ -74,6 +75,7 @@ pub use integrity::{FoundLog, LogIntegrity};
 pub use leader::{
     AckCondition, Acks, Admission, AlterPartitionAnswer, FollowerFetch, SlowFollower,
 };
+pub use pace::{LongWait, Pace, Paces};
 pub use partition::{Handled, OfflineReason, Partition};
 pub use plausibility::{ImpossibleBatch, plausible_records};
 pub use read::{ClientRead, Isolation, Read, ReadBounds, ReadableReplica};

@@ -272,6 +272,18 @@ impl Partition {
         self.leader_mut()?.await_ack(context, &state, admission, condition)
     }
 
+    /// Makes a request wait until every follower that could be elected has the records below
+    /// `offset`. Fails if this broker is not the leader.
+    pub fn await_replicas(
+        &mut self,
+        context: &Context<'_>,
+        offset: Offset,
+        deadline_ms: u64,
+    ) -> Result<Waiting, ErrorCode> {
+        let state = self.state;
+        Ok(self.leader_mut()?.await_replicas(context, &state, (offset, false), deadline_ms))
+    }
+
     /// Makes a fetch wait until records beyond `seen` become readable. `seen` is the limit that the
     /// reader saw last: the high watermark or the last stable offset for a consumer, or the log end
     /// for a follower (`isolation` is `None`). `deadline_ms` is on the monotonic clock.

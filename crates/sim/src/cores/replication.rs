@@ -110,7 +110,10 @@ impl World {
                     self.truncate(at, partition, |log| log.restart_at(start));
                 }
                 Effect::TruncateAndDiscard(_) => unreachable!("no simulated log is compacted"),
-                Effect::StopFetching | Effect::BackOff | Effect::FollowerIsSlow(_) => {}
+                Effect::StopFetching
+                | Effect::BackOff
+                | Effect::FollowerIsSlow(_)
+                | Effect::FollowerIsLate(_) => {}
             }
         }
         // Only now: the log start may have moved along, past records that nobody else has had.

@@ -13,6 +13,7 @@
 //!   to learn whether the batch was committed, because a retry would duplicate it.
 //! - After the process was paused, `acks=0` and `acks=1` requests wait up to 5 s for the leadership
 //!   to be confirmed, because Klamm's controller replaces a silent leader sooner than Kafka's does.
+//!   In those 5 s, and before a planned change of leader, `acks=1` also waits for the followers.
 //! - With `acks=-1`, a batch waits before its append while the followers are far behind.
 //! - A request may have one batch of magic 2 for each partition. zstd is allowed from version 7 on
 //!   (KIP-110). Null records get INVALID_RECORD, whereas Kafka fails on them.
@@ -87,11 +88,15 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         context,
     };
     drop(frame);
-    if !produced.is_waiting() {
+    let has_waits = produced.is_waiting();
+    if !has_waits && !produced.await_replicas_after_pause(&broker) {
         return Ok(Handled::Done(produced.answer(&broker)?));
     }
     Ok(later(async move {
         produced.wait(&broker).await;
+        if has_waits && produced.await_replicas_after_pause(&broker) {
+            Box::pin(produced.wait(&broker)).await;
+        }
         produced.answer(&broker)
     }))
 }

@@ -37,6 +37,13 @@ pub(super) struct LeadershipCheck {
     deadline: Instant,
 }
 
+/// Returns whether the process has resumed from a pause within the timeout of a check.
+pub(super) fn has_just_resumed(broker: &Broker) -> bool {
+    protocol::mutant!(paused_leaders_acknowledge_at_once { return false });
+    let pause_end = broker.membership.as_ref().and_then(Membership::pause_end);
+    pause_end.is_some_and(|end| end.elapsed() < TIMEOUT)
+}
+
 impl LeadershipCheck {
     /// Begins a check of the partitions `indexes` of a coordinator's topic. Returns `None` if no
     /// check is needed, usually because the broker has a recent heartbeat response. Partitions that

@@ -1,6 +1,9 @@
 //! Stops a node's components in an order that loses no data.
 //!
-//! Unlike in Kafka, a broker stops waiting for its controlled shutdown when a majority of the
+//! Unlike in Kafka, a broker lets its followers catch up before its controlled shutdown, so that
+//! the next leaders have the records that were acknowledged with `acks=1`.
+//!
+//! Also unlike in Kafka, a broker stops waiting for its controlled shutdown when a majority of the
 //! controllers is unreachable, for example when all nodes are stopped at once. The broker still
 //! waits for a controller failover, and also keeps waiting if `broker.session.timeout.ms` is set
 //! explicitly.
@@ -46,6 +49,10 @@ pub(super) async fn stop(mut node: Node) {
     {
         telemetry.set_broker_state(BrokerState::PendingControlledShutdown);
         end_pipelining(&broker.broker).await;
+        let leave = async {
+            hand_over(&broker.broker, replication.handover_timeout_ms).await;
+            request_controlled_shutdown(&mut node.failures, &broker.lifecycle).await;
+        };
         // Stop waiting for a lost quorum only with the default session timeout. An explicit
         // `broker.session.timeout.ms` is the length of outage that the operator wants brokers to
         // wait out.
@@ -53,7 +60,7 @@ pub(super) async fn stop(mut node: Node) {
         let quorum = node.metadata_log.quorum();
         tokio::select! {
             biased;
-            () = request_controlled_shutdown(&mut node.failures, &broker.lifecycle) => {}
+            () = leave => {}
             () = quorum_lost(quorum, &broker.lifecycle), if has_default_session => {
                 warn!(
                     "stop node: no majority of the controllers is reachable; continuing without a \
@@ -87,6 +94,20 @@ pub(super) async fn stop(mut node: Node) {
     drop(node.metrics);
 }
 
+/// Waits until the followers have all records that this broker has acknowledged as a leader.
+async fn hand_over(broker: &Broker, timeout_ms: u64) {
+    protocol::mutant!(shutdowns_interrupt_pipelines { return });
+    if timeout_ms > 0
+        && let count @ 1.. = broker.partitions.hand_over(timeout_ms).await
+    {
+        warn!(
+            "stop node: the followers of {count} partitions have not caught up within {timeout_ms} \
+             ms (klamm.handover.timeout.ms); the latest records that were written with acks=1 may \
+             be lost"
+        );
+    }
+}
+
 /// Requests a controlled shutdown from the controller, and waits for the approval. Stops waiting
 /// after a fatal error, because the controller may be the component that has failed.
 async fn request_controlled_shutdown(failures: &mut FatalErrors, lifecycle: &BrokerLifecycle) {
@@ -115,8 +136,8 @@ async fn quorum_lost(quorum: &Quorum, lifecycle: &BrokerLifecycle) {
 }
 
 /// Stops pipelining Produce requests, and waits briefly for the appended batches to be committed. A
-/// stopping broker cannot learn the outcome of requests that the leader change interrupts, so a
-/// producer that is not idempotent would retry and duplicate all of them.
+/// stopping broker may not learn the outcome of requests that the leader change interrupts, and a
+/// producer that is not idempotent would then retry and duplicate all of them.
 async fn end_pipelining(broker: &Broker) {
     broker.is_stopping.store(true, Ordering::Relaxed);
     protocol::mutant!(shutdowns_interrupt_pipelines { return });

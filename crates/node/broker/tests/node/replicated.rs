@@ -3,6 +3,7 @@
 pub(super) mod away;
 mod bulk;
 mod catch_up;
+mod handover;
 mod hanging_disk;
 mod many_partitions;
 mod metrics;
@@ -42,10 +43,14 @@ pub(super) struct Cluster {
 
 impl Cluster {
     pub(super) async fn start(keys: &str) -> Self {
+        Self::start_with_controller(keys, "").await
+    }
+
+    async fn start_with_controller(keys: &str, controller_keys: &str) -> Self {
         let machines = Machines::new(3).await;
         // Brokers that cannot be heard are not given up earlier than with Kafka.
-        let session = "broker.session.timeout.ms=9000";
-        let controller = machines.start(CONTROLLER, session).await.unwrap();
+        let session = format!("broker.session.timeout.ms=9000\n{controller_keys}");
+        let controller = machines.start(CONTROLLER, &session).await.unwrap();
         let mut brokers = Vec::new();
         for id in 1..=3 {
             brokers.push(machines.start(id, keys).await.unwrap());

@@ -254,7 +254,8 @@ async fn a_late_replica_saves_the_committed_records_and_reports_them_until_they_
 async fn records_above_the_checkpointed_high_watermark_are_reported_only_after_an_unclean_election()
 {
     for is_unclean in [true, false] {
-        let mut cluster = Cluster::led_by_broker_1().await;
+        // The stop of broker 1 stands for a crash, so it must not wait for the followers.
+        let mut cluster = Cluster::start("klamm.handover.timeout.ms=0").await.with_leader_1().await;
         append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
         pass(6 * SECOND).await;
         cluster.brokers.pop().unwrap().stop().await;
@@ -338,7 +339,8 @@ async fn a_broker_that_has_missed_a_whole_epoch_is_not_awaited() {
 
 /// Broker 1 crashes with an unreplicated record at offset 1, and broker 2 writes another one there.
 async fn with_unreplicated_tail() -> Cluster {
-    let keys = "log.retention.check.interval.ms=1000\nlog.initial.task.delay.ms=0";
+    let keys = "log.retention.check.interval.ms=1000\nlog.initial.task.delay.ms=0\n\
+                klamm.handover.timeout.ms=0";
     let mut cluster = Cluster::start(keys).await.with_leader_1().await;
     append(&cluster.brokers[0], "a", Acks::All).await.unwrap();
     pass(6 * SECOND).await;

@@ -3,9 +3,12 @@
 //!
 //! - The client needs ALTER on the cluster.
 //! - From version 1, a request can forbid changes of the replication factor (KIP-860).
+//! - A request that removes a leader immediately first waits for the leader to hand over. If the
+//!   wait times out, the request is executed anyway, so that a faulty leader can be removed.
 
 use super::{check_cluster, code_and_message};
 use crate::active::{Active, Decision};
+use crate::handovers;
 use crate::request::ControllerRequest;
 use context::authorization::Operation;
 use metadata::VersionedRecord;
@@ -17,12 +20,20 @@ use protocol::generated::alter_partition_reassignments_response::{
 use protocol::generated::{
     AlterPartitionReassignmentsRequest, AlterPartitionReassignmentsResponse,
 };
+use tracing::warn;
 
 pub(super) fn decide(
-    active: &Active,
+    active: &mut Active,
     request: &ControllerRequest<'_>,
 ) -> Result<Decision, ErrorCode> {
     let asked: AlterPartitionReassignmentsRequest<'_> = request.decode()?;
+    let changes = |active: &Active| {
+        let controller = active.controller().with_damage_reports(&active.damage_reports);
+        controller.alter_partition_reassignments(&asked).map_or(Vec::new(), |it| it.records)
+    };
+    if let Some(deferred) = handovers::defer(active, request, asked.timeout_ms, changes) {
+        return Ok(deferred);
+    }
     let mut response = AlterPartitionReassignmentsResponse::default();
     let (records, results) = match alter(active, request, &asked) {
         Ok((records, results)) => {
@@ -55,6 +66,15 @@ fn alter(
     }
     let controller = active.controller().with_damage_reports(&active.damage_reports);
     let outcome = controller.alter_partition_reassignments(asked)?;
+    let (image, now_ms) = (active.image(), request.now.monotonic_ms);
+    let awaited =
+        outcome.records.iter().filter_map(|it| active.handovers.awaited(image, it, now_ms));
+    if let count @ 1.. = awaited.count() {
+        warn!(
+            "a reassignment replaces the leaders of {count} partitions whose followers have not \
+             caught up in time; the latest records that were written with acks=1 may be lost"
+        );
+    }
     Ok((outcome.records, outcome.response))
 }
 

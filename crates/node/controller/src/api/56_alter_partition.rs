@@ -2,10 +2,11 @@
 //! (KIP-497, KIP-704).
 //!
 //! The sender needs CLUSTER_ACTION on the cluster. From version 3, the request includes the broker
-//! epoch of each ISR member (KIP-903).
+//! epoch of each ISR member (KIP-903). A request that changes nothing confirms a handover.
 
 use super::check_cluster;
 use crate::active::{Active, Decision};
+use crate::handovers;
 use crate::request::ControllerRequest;
 use context::authorization::Operation;
 use metadata::controller::{AlteredPartition, Outcome};
@@ -14,7 +15,7 @@ use protocol::generated::alter_partition_response::{PartitionData, TopicData};
 use protocol::generated::{AlterPartitionRequest, AlterPartitionResponse};
 
 pub(super) fn decide(
-    active: &Active,
+    active: &mut Active,
     request: &ControllerRequest<'_>,
 ) -> Result<Decision, ErrorCode> {
     let asked: AlterPartitionRequest = request.decode()?;
@@ -28,7 +29,7 @@ pub(super) fn decide(
     });
     let (records, response) = match outcome {
         Ok(outcome) => (
-            outcome.records,
+            [outcome.records, handovers::confirm(active, &asked, request.now)].concat(),
             AlterPartitionResponse {
                 topics: topics(&asked, outcome.response),
                 ..AlterPartitionResponse::default()

@@ -333,6 +333,12 @@ impl Membership {
         }
     }
 
+    /// Returns the time at which this process last resumed from a pause, or `None` if there was no
+    /// pause.
+    pub fn pause_end(&self) -> Option<Instant> {
+        self.status.borrow().pauses.last_end(self.heartbeat_interval)
+    }
+
     /// Returns true if a successful heartbeat response has arrived after `time`.
     pub fn has_heard_since(&self, time: Instant) -> bool {
         self.status.borrow().answered.is_some_and(|answered| answered > time)

@@ -61,9 +61,33 @@ async fn preferred_leaders_are_elected_after_the_interval_of_the_active_controll
     pass(INTERVAL / 2).await;
     plane.resign().await;
     pass(INTERVAL - MOMENT).await;
+    confirm_handover(&plane).await;
     assert_eq!(current_leader(&plane).await, replicas[1]);
     pass(2 * MOMENT).await;
+    assert_eq!(current_leader(&plane).await, replicas[1], "the election is only announced");
+    confirm_handover(&plane).await;
     assert_eq!(current_leader(&plane).await, replicas[0]);
+}
+
+/// Proposes the unchanged ISR in the name of the leader.
+async fn confirm_handover(plane: &ControlPlane) {
+    use protocol::generated::AlterPartitionRequest;
+    use protocol::generated::alter_partition_request::{PartitionData, TopicData};
+    let published = plane.published().await;
+    let topic = published.image.topics().by_name("t").unwrap();
+    let partition = &topic.partitions[&0];
+    let partitions = vec![PartitionData {
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        new_isr: partition.isr.clone(),
+        ..PartitionData::default()
+    }];
+    let request = AlterPartitionRequest {
+        broker_id: partition.leader,
+        broker_epoch: published.image.cluster().broker(partition.leader).unwrap().epoch,
+        topics: vec![TopicData { topic_id: topic.id, partitions }],
+    };
+    plane.channel().ask(&request, 2).await.unwrap();
 }
 
 #[tokio::test(start_paused = true)]

@@ -4,8 +4,8 @@
 //!
 //! The caller decides when to run the automatic elections.
 
-use protocol::ErrorCode;
 use protocol::generated::elect_leaders_request::TopicPartitions;
+use protocol::{ErrorCode, Uuid};
 
 use super::leadership::TopicElections;
 use super::log_reports::{LogReports, ReportedLog, most_complete};
@@ -126,6 +126,15 @@ impl Controller<'_> {
     /// may lack committed records is elected only if the topic's `unclean.leader.election.enable`
     /// is true, or if the replica is the last leader and no logs can be compared.
     pub fn elect_unasked(&self, kind: ElectionKind) -> Outcome<ElectionNeed> {
+        self.elect_unasked_except(kind, &|_| false)
+    }
+
+    /// Works like [`Self::elect_unasked`], but leaves out the partitions that `is_skipped` selects.
+    pub(crate) fn elect_unasked_except(
+        &self,
+        kind: ElectionKind,
+        is_skipped: &dyn Fn((Uuid, i32)) -> bool,
+    ) -> Outcome<ElectionNeed> {
         let mut outcome = Outcome::none(ElectionNeed::Nothing);
         for topic in self.image().topics().iter() {
             let partitions = topic.partitions.iter();
@@ -139,7 +148,7 @@ impl Controller<'_> {
                 ElectionKind::Preferred => Election::Preferred,
                 ElectionKind::Unclean => elections.automatic(),
             };
-            for (index, partition) in needy {
+            for (index, partition) in needy.filter(|(index, _)| !is_skipped((topic.id, **index))) {
                 if outcome.records.len() == ELECTIONS_AT_A_TIME {
                     outcome.response = ElectionNeed::AtOnce;
                     return outcome;

@@ -157,6 +157,10 @@ pub enum LevelError {
 /// partitions. The feature is never finalized, so Kafka's controllers accept and ignore it.
 pub(crate) const LOG_REPORTS: &str = "klamm.log.reports";
 
+/// The feature that a broker registers to announce that it confirms planned changes of leader (see
+/// [`crate::handovers`]). The feature is never finalized.
+pub(crate) const HANDOVERS: &str = "klamm.handovers";
+
 /// The feature that a broker registers to announce that it supports recovery from tiered storage.
 /// Such a broker checks which cluster owns the data in the object store, and can continue a log
 /// after its remote records. The feature is never finalized.
@@ -179,9 +183,10 @@ pub fn supported_ranges() -> Vec<(&'static str, i16, i16)> {
 }
 
 /// Returns the feature ranges that every Klamm broker registers: [`supported_ranges`], plus Klamm's
-/// own features for log reports and for recovery from tiered storage.
+/// own features for handovers, for log reports and for recovery from tiered storage.
 pub fn broker_ranges() -> Vec<(&'static str, i16, i16)> {
-    [supported_ranges(), vec![(LOG_REPORTS, 0, 1), (TIER_RECOVERY, 0, 1)]].concat()
+    let own = [HANDOVERS, LOG_REPORTS, TIER_RECOVERY].map(|name| (name, 0, 1));
+    [supported_ranges(), own.to_vec()].concat()
 }
 
 #[cfg(test)]

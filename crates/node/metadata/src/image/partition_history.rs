@@ -15,6 +15,9 @@ pub struct PartitionHistory {
     /// The epoch of the most recent leader that may have lacked committed records when elected, or
     /// 0 if this node has seen no such election.
     pub clean_since: i32,
+    /// The partition epoch in which the controller last announced that it will replace the current
+    /// leader (see [`crate::handovers`]), if it has done so in this leader epoch.
+    pub handover_epoch: Option<i32>,
     absences: Vec<AbsentReplica>,
 }
 
@@ -30,10 +33,16 @@ struct AbsentReplica {
 
 impl PartitionHistory {
     pub(super) const fn starting_at(leader_epoch: i32) -> Self {
-        Self { known_since: leader_epoch, clean_since: 0, absences: Vec::new() }
+        Self {
+            known_since: leader_epoch,
+            clean_since: 0,
+            handover_epoch: None,
+            absences: Vec::new(),
+        }
     }
 
-    /// Returns the updated history after the partition has changed from `before` to `after`.
+    /// Returns the updated history after the partition has changed from `before` to `after`, which
+    /// still has the old partition epoch.
     pub(super) fn after(
         &self,
         before: &PartitionRegistration,
@@ -41,6 +50,11 @@ impl PartitionHistory {
         cluster: &ClusterImage,
     ) -> Self {
         let mut history = self.clone();
+        if after.leader_epoch != before.leader_epoch {
+            history.handover_epoch = None;
+        } else if after == before {
+            history.handover_epoch = before.partition_epoch.checked_add(1);
+        }
         let is_complete =
             |id| after.isr.contains(&id) || after.eligible_leader_replicas.contains(&id);
         history.absences.retain(|absence| {

@@ -110,6 +110,8 @@ pub(super) struct State {
     has_new_slow_follower: bool,
     /// True if the state machine has asked for an fsync that is not yet requested.
     needs_sync: bool,
+    /// A long wait for a follower that is not yet recorded in the broker's paces.
+    long_wait: Option<replica::LongWait>,
     pub(super) candidacy: Candidacy,
     pub(super) absence: LastCaughtUp,
     pub(super) stuck_reads: StuckReads,
@@ -168,6 +170,7 @@ impl LocalPartition {
                 confirmed_at: None,
                 has_new_slow_follower: false,
                 needs_sync: false,
+                long_wait: None,
                 candidacy: Candidacy::new(integrity),
                 absence: LastCaughtUp::default(),
                 stuck_reads: StuckReads::default(),
@@ -369,7 +372,7 @@ impl LocalPartition {
             successors: &successors,
             now: parts.environment.clock.now(),
             log: &LogAdapter { log: self.log(), syncs: &self.syncs },
-            brokers: &BrokersOf(image),
+            brokers: &self.shared.peers.view(BrokersOf(image)),
             local_broker_epoch: self.shared.local_broker_epoch(),
             replica_lag_time_max_ms: parts.settings.replica_lag_time_max_ms,
             min_insync_replicas: self.min_insync_replicas.load(Ordering::Relaxed),
@@ -389,6 +392,9 @@ impl LocalPartition {
         }
         if std::mem::take(&mut state.needs_sync) {
             self.request_sync();
+        }
+        if let Some(wait) = state.long_wait.take() {
+            self.shared.peers.record(wait, context.now.monotonic_ms);
         }
         self.schedule(&mut state, &context);
         outcome
@@ -440,6 +446,7 @@ impl State {
                 Effect::SyncRecords => self.needs_sync = true,
                 Effect::AlterPartition(change) => self.proposed = Some(change),
                 Effect::FollowerIsSlow(_) => self.has_new_slow_follower = true,
+                Effect::FollowerIsLate(wait) => self.long_wait = Some(wait),
                 // No action is needed. The state machine emits separate `Wake` effects for the
                 // waiters, and all other code reads the high watermark on demand.
                 Effect::HighWatermarkMoved(_) => {}

@@ -14,6 +14,7 @@ pub(crate) mod damage;
 pub(crate) mod delete_records;
 pub(crate) mod durability;
 pub(crate) mod following;
+mod handover;
 pub(crate) mod in_doubt;
 pub(crate) mod isr_changes;
 pub(crate) mod local_partition;

@@ -1,7 +1,7 @@
 //! Decides whether a produce request may append, and when the leader may acknowledge the append.
 
+use protocol::ErrorCode;
 use protocol::ids::{LeaderEpoch, Offset};
-use protocol::{ErrorCode, mutant};
 
 use super::Leader;
 use crate::partition::ReplicaState;
@@ -73,12 +73,15 @@ impl Leader {
         let AckCondition { required_offset, is_synced, deadline_ms } = condition;
         let is_committed = state.high_watermark >= required_offset;
         let purpose = Purpose::Ack { then_synced: is_synced };
-        let is_handing_over = self.handover.is_ahead(context.now.monotonic_ms)
-            && self.isr.committed.len() >= self.min_insync_replicas(context);
-        mutant!(leaders_hand_over_unreplicated_records: is_handing_over = false);
-        let waits = admission.acks == Acks::Leader && is_handing_over;
-        match if waits { Acks::All } else { admission.acks } {
+        if admission.acks != Acks::All && !self.handover.is_ahead(context) {
+            self.handover.on_acknowledged(required_offset);
+        } else if admission.acks == Acks::Leader {
+            let awaited = (required_offset, is_synced);
+            return Ok(self.await_replicas(context, state, awaited, deadline_ms));
+        }
+        match admission.acks {
             Acks::All if !is_committed => {
+                self.pacing.on_wait(required_offset, context.now.monotonic_ms);
                 let watched = Watched::HighWatermark;
                 let id = self.waiters.add(watched, required_offset, purpose, deadline_ms);
                 return Ok(Waiting::Until(id));

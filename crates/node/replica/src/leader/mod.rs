@@ -280,6 +280,7 @@ impl Leader {
         self.wake(context, Watched::LogEnd, log_end, effects);
         effects.extend(Effect::satisfy(self.waiters.take_outdated(bounds.log_start_offset)));
         self.unpark_outside_isr(effects);
+        self.settle_handover(context, state, effects);
     }
 
     /// Returns the in-sync followers whose log range includes `offset`, as candidates for a

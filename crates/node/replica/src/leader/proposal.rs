@@ -59,6 +59,9 @@ impl Leader {
                     && answer.partition_epoch >= state.partition_epoch
                     && answer.isr.contains(&state.local);
                 if is_ours {
+                    if answer.isr == self.isr.committed {
+                        self.handover.on_confirmed();
+                    }
                     state.partition_epoch = answer.partition_epoch;
                     self.commit_isr(context, answer.isr);
                     self.settle(context, state, effects);
@@ -115,10 +118,12 @@ impl Leader {
         // if it became the leader. The next fetch response makes the follower delete them.
         let has_deleted = follower.log_start_offset >= Some(context.log.log_start_offset());
         let has_ours = has_enough && has_deleted;
-        // Below the minimum ISR, nothing is committed until a follower joins.
-        let must_wait = self.handover.delays_reassignment(state.high_watermark)
-            && self.isr.committed.len() >= self.min_insync_replicas(context);
-        if may_propose && is_new && has_ours && !must_wait && is_eligible(context, broker, follower)
+        let must_wait = |end| self.delays_joining(context, state, end);
+        if may_propose
+            && is_new
+            && has_ours
+            && !follower.log_end_offset.is_some_and(must_wait)
+            && is_eligible(context, broker, follower)
         {
             let mut isr = self.isr.committed.clone();
             isr.insert(broker);
@@ -168,7 +173,7 @@ impl Leader {
         }
     }
 
-    fn propose(
+    pub(super) fn propose(
         &mut self,
         context: &Context<'_>,
         state: &ReplicaState,

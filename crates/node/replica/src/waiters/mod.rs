@@ -46,6 +46,8 @@ pub(crate) enum Watched {
     LogEnd,
     /// The offset below which the local log is flushed to disk.
     Synced,
+    /// The offset below which every follower that could be elected has all records.
+    Replicated,
 }
 
 impl Watched {
@@ -215,6 +217,12 @@ impl Waiters {
 
     pub(crate) fn has(&self, id: WaiterId) -> bool {
         self.entries.contains_key(&id)
+    }
+
+    /// Returns whether any waiter waits for `watched`.
+    pub(crate) fn watches(&self, watched: Watched) -> bool {
+        let mut later = self.thresholds.range((watched, Offset(i64::MIN), WaiterId(0))..);
+        later.next().is_some_and(|(first, ..)| *first == watched)
     }
 
     /// Returns the id that the next waiter will get.

@@ -20,6 +20,7 @@ use crate::transcripts::transcripts;
 transcripts! {
     "testscripts/", scene();
     a_leader_that_hands_over_acknowledges_only_committed_records
+    a_leader_confirms_an_election_when_its_followers_have_what_it_acknowledged
     a_leader_says_whether_anybody_fetches
     a_reassignment_waits_for_the_records_that_were_acknowledged_before_it
     a_replaced_leader_learns_which_appends_are_committed
@@ -333,6 +334,7 @@ impl Scene {
                     replicas: arguments.brokers("replicas"),
                     successor: arguments.broker("successor"),
                     is_reassigning: arguments.number("reassigning") == Some(1),
+                    handover_epoch: arguments.epoch("announced").map(|it| PartitionEpoch(it.0)),
                 };
                 self.call(|partition, context| partition.apply(context, &assignment))
                     .unwrap_or_else(|error| {

@@ -5,8 +5,8 @@
 //! seconds earlier, and because pipelining leaves more batches unacknowledged. So the former leader
 //! waits for the batch's outcome before it responds, and acknowledges a batch that the next leader
 //! has committed. The former leader normally learns the outcome as a follower. If its replica was
-//! reassigned, or if it has abdicated (given up the leadership, for example because of a stalled
-//! disk), it sends Fetch requests to the next leader instead.
+//! reassigned, if it is stopping, or if it has abdicated (given up the leadership, for example
+//! because of a stalled disk), it sends Fetch requests to the next leader instead.
 
 use crate::broker::Broker;
 use context::broker_peers::debugging_fetch;
@@ -26,6 +26,9 @@ use tokio::time::Instant;
 /// The longest wait for a batch's outcome. The limit covers Kafka's broker session timeout of 9 s,
 /// plus the time to reach the next leader.
 const TIMEOUT_MAX: Duration = Duration::from_secs(12);
+/// The longest wait on a stopping broker. The next leader may be unable to commit anything until
+/// this broker is back.
+const TIMEOUT_WHILE_STOPPING: Duration = Duration::from_secs(1);
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(2);
 const BACKOFF: Duration = Duration::from_millis(20);
 
@@ -40,10 +43,14 @@ pub(super) async fn is_committed(
     timeout: Duration,
 ) -> bool {
     mutant!(early_failovers_duplicate_batches { return false });
+    let mut deadline = received_at + timeout.min(TIMEOUT_MAX);
+    if broker.is_stopping.load(Ordering::Relaxed) {
+        deadline = deadline.min(Instant::now() + TIMEOUT_WHILE_STOPPING);
+    }
     select! {
         biased;
         outcome = outcome_of(&broker, id, append) => outcome == AppendOutcome::Committed,
-        () = broker.environment.timers.sleep_until(received_at + timeout.min(TIMEOUT_MAX)) => false,
+        () = broker.environment.timers.sleep_until(deadline) => false,
     }
 }
 
@@ -53,6 +60,7 @@ async fn outcome_of(broker: &Broker, id: TopicIdPartition, append: AppendInDoubt
         Err(_) => AppendOutcome::Unknown,
     };
     mutant!(removed_leaders_duplicate_batches { return outcome });
+    mutant!(shutdowns_interrupt_pipelines { return outcome });
     if outcome == AppendOutcome::Unknown {
         outcome = ask_successors(broker, id, append).await;
     }
@@ -73,9 +81,6 @@ async fn ask_successors(
     id: TopicIdPartition,
     append: AppendInDoubt,
 ) -> AppendOutcome {
-    if broker.is_stopping.load(Ordering::Relaxed) {
-        return AppendOutcome::Unknown;
-    }
     let (published, local) = (broker.metadata.current(), broker.identity.node_id);
     let (topics, cluster) = (published.image.topics(), published.image.cluster());
     let Some((topic, partition)) =

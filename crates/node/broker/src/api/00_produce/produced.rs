@@ -3,6 +3,7 @@
 
 use super::in_doubt::is_committed;
 use crate::api::leader_hints::{Leader, LeaderHints, Node};
+use crate::api::leadership_check::has_just_resumed;
 use crate::api::{Unanswerable, answer};
 use crate::broker::Broker;
 use context::quotas::{Usage, throttle_time_ms};
@@ -10,7 +11,7 @@ use net::SpawnInSet;
 use net::request_context::RequestContext;
 use net::server::{Answer, Outcome as ServerOutcome};
 use net::timers::Sleep;
-use partitions::{PendingAck, ProduceFailure};
+use partitions::{Ack, PendingAck, ProduceFailure};
 use protocol::generated::ProduceResponse;
 use protocol::generated::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
@@ -82,6 +83,34 @@ pub(super) enum Outcome {
 }
 
 impl Produced {
+    /// Makes the appended batches of an `acks=1` request wait for the followers if the process has
+    /// just resumed from a pause. Returns true if the caller must call [`Self::wait`].
+    ///
+    /// The broker may have been replaced during the pause, and the check before the append cannot
+    /// rule that out. The pause may have begun after the check. The confirmation may also have come
+    /// from a controller that was paused and replaced too, or from a follower with stale metadata.
+    pub(super) fn await_replicas_after_pause(&mut self, broker: &Broker) -> bool {
+        if self.acks != Some(Acks::Leader) || !has_just_resumed(broker) {
+            return false;
+        }
+        for topic in &mut self.topics {
+            for partition in &mut topic.partitions {
+                let Outcome::Appended(appended) = partition.outcome else {
+                    continue;
+                };
+                let id = TopicIdPartition { topic_id: topic.id, partition: partition.index };
+                let (end, timeout_ms) = (appended.last_offset.next(), self.timeout.as_millis());
+                let found = broker.partitions.find(id);
+                match found.and_then(|it| it.await_replicas(end, timeout_ms as u64)) {
+                    Ok(Ack::Ready) => {}
+                    Ok(Ack::Waiting(pending)) => partition.pending = Some(pending),
+                    Err(error) => partition.outcome = Outcome::Unacknowledged(appended, error),
+                }
+            }
+        }
+        self.is_waiting()
+    }
+
     /// Waits until each appended batch is acknowledged or has failed. Each pending acknowledgment
     /// enforces the request's deadline itself, so this function needs no timeout.
     pub(super) async fn wait(&mut self, broker: &Arc<Broker>) {

@@ -9,7 +9,7 @@ use tokio::time::advance;
 
 async fn produce(client: &RequestConnection) -> ErrorCode {
     let batch = batch(b"a");
-    let request = ProduceRequest { acks: 1, ..produce_request("t", 0, &batch) };
+    let request = ProduceRequest { acks: 1, timeout_ms: 30_000, ..produce_request("t", 0, &batch) };
     let response = client.send(9, &request, 60 * SECOND).await.unwrap();
     response.decode().unwrap().responses[0].partition_responses[0].error_code
 }
@@ -38,6 +38,7 @@ async fn a_leader_that_was_replaced_during_its_pause_acknowledges_nothing() {
     let resume = async {
         cut_off(&cluster, &[2, 3, CONTROLLER], false);
         pass(3 * SECOND).await;
+        assert_eq!(replica(&cluster.brokers[0]).unwrap().log().log_end_offset(), Offset::ZERO);
         cluster.machines.disk(1).resume();
     };
     assert_eq!(tokio::join!(produce(&client), resume).0, ErrorCode::NOT_LEADER_OR_FOLLOWER);
@@ -61,4 +62,21 @@ async fn a_leader_waits_once_after_a_pause_and_needs_no_controller() {
             assert!(start.elapsed().as_millis() <= wait_max, "{silent:?}: {:?}", start.elapsed());
         }
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_follower_with_stale_metadata_does_not_make_a_replaced_leader_acknowledge() {
+    let cluster = Cluster::led_by_broker_1().await;
+    configure(&cluster, ConfigResource::topic("t"), "min.insync.replicas", Some("2")).await;
+    let client = cluster.machines.connect(1).await;
+    cluster.machines.disk(3).stall_below(Path::new("/data/__cluster_metadata-0"));
+    cut_off(&cluster, &[2, CONTROLLER], true);
+    cluster.until("another broker leads", |cluster| cluster.registered().0 != 1).await;
+    advance(2 * SECOND).await;
+    let resume = async {
+        pass(3 * SECOND).await;
+        cut_off(&cluster, &[2, CONTROLLER], false);
+        cluster.machines.disk(3).resume();
+    };
+    assert_eq!(tokio::join!(produce(&client), resume).0, ErrorCode::NOT_LEADER_OR_FOLLOWER);
 }

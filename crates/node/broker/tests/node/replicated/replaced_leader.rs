@@ -91,7 +91,9 @@ async fn a_leader_that_is_reassigned_or_abdicates_learns_the_outcome_from_the_ot
     for (is_reassigned, is_replicated) in
         [(true, true), (true, false), (false, true), (false, false)]
     {
-        let cluster = Cluster::led_by_broker_1().await;
+        // The controller does not wait for the followers, as if it were Kafka's.
+        let cluster = Cluster::start_with_controller("", "klamm.handover.timeout.ms=0").await;
+        let cluster = cluster.with_leader_1().await;
         append(&cluster.brokers[0], "before", Acks::All).await.unwrap();
         let client = cluster.machines.connect(1).await;
         pass(SETTLED).await;

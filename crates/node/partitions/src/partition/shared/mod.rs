@@ -12,6 +12,7 @@ pub(crate) mod latest;
 pub(crate) mod mailbox;
 pub(crate) mod move_plan;
 pub(crate) mod moves;
+mod peers;
 pub(crate) mod suspects;
 
 use std::num::NonZeroUsize;
@@ -101,6 +102,7 @@ pub(crate) struct PartitionsShared {
     /// deletion.
     pub(crate) removal_wanted: Vec<Signal>,
     pub(crate) moves: Moves,
+    pub(crate) peers: peers::Peers,
     pub(crate) latest: LatestMetadata,
     /// One activity tracker per log directory, in the same order as the directories.
     pub(crate) disk_activities: Vec<DiskActivity>,
@@ -132,6 +134,7 @@ impl PartitionsShared {
             with_slow_followers: Mailbox::default(),
             isr_proposals: Mailbox::default(),
             moves: Moves::default(),
+            peers: peers::Peers::default(),
             stalls: watch::Sender::default(),
             abdicated: Mutex::default(),
             tier: OnceLock::new(),
