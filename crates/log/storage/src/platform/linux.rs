@@ -72,8 +72,29 @@ fn unless_unsupported(error: io::Error) -> io::Result<()> {
 /// Locks the file with an `fcntl` record lock, as Kafka does, and with an `flock`. Unlike the
 /// record lock, the `flock` survives if the process closes another descriptor of the file.
 pub(crate) fn lock(descriptor: &File) -> Result<(), Errno> {
-    fcntl_lock(descriptor, FlockOperation::NonBlockingLockExclusive)?;
-    flock(descriptor, FlockOperation::NonBlockingLockExclusive)
+    lock_with(|how| fcntl_lock(descriptor, how), |how| flock(descriptor, how))
+}
+
+/// Takes both locks, or only the `flock` where the two kinds conflict even within one process. NFS
+/// and SMB implement an `flock` as a record lock, so there it excludes both kinds by itself.
+fn lock_with(
+    record_lock: impl Fn(FlockOperation) -> Result<(), Errno>,
+    flock: impl Fn(FlockOperation) -> Result<(), Errno>,
+) -> Result<(), Errno> {
+    const LOCK: FlockOperation = FlockOperation::NonBlockingLockExclusive;
+    record_lock(LOCK)?;
+    match flock(LOCK) {
+        Err(Errno::AGAIN | Errno::ACCESS) => {}
+        locked => return locked,
+    }
+    // The conflict is either with another process or with our own record lock.
+    record_lock(FlockOperation::NonBlockingUnlock)?;
+    flock(LOCK)?;
+    // The other process may just have exited, and the record lock is then still needed.
+    match record_lock(LOCK) {
+        Err(Errno::AGAIN | Errno::ACCESS) => Ok(()),
+        locked => locked,
+    }
 }
 
 pub(crate) fn unlock(descriptor: File) {
@@ -97,7 +118,35 @@ fn sleeps() -> i64 {
 
 #[cfg(test)]
 mod tests {
+    use std::cell::Cell;
+
     use super::*;
+
+    /// Locks a file on a model of a file system, and returns whether this process then holds the
+    /// record lock and the `flock`. `foreign` says which of the two another process holds.
+    fn lock_model(is_nfs: bool, foreign: [bool; 2]) -> Result<[bool; 2], Errno> {
+        let own = Cell::new([false; 2]);
+        let change = |kind: usize, how| {
+            let (mut held, other) = (own.get(), 1 - kind);
+            held[kind] = how == FlockOperation::NonBlockingLockExclusive;
+            if held[kind] && (foreign[kind] || is_nfs && (foreign[other] || held[other])) {
+                return Err(Errno::AGAIN);
+            }
+            own.set(held);
+            Ok(())
+        };
+        lock_with(|how| change(0, how), |how| change(1, how)).map(|()| own.get())
+    }
+
+    #[test]
+    fn a_lock_conflicts_with_every_other_process_and_never_with_itself() {
+        assert_eq!(lock_model(false, [false; 2]), Ok([true, true]));
+        assert_eq!(lock_model(true, [false; 2]), Ok([false, true]));
+        for foreign in [[true, false], [false, true], [true, true]] {
+            assert_eq!(lock_model(false, foreign), Err(Errno::AGAIN), "{foreign:?}");
+            assert_eq!(lock_model(true, foreign), Err(Errno::AGAIN), "{foreign:?}");
+        }
+    }
 
     #[test]
     fn a_probe_does_not_decide_where_a_file_ends() {

@@ -200,8 +200,9 @@ impl LiveFiles {
         let removed = self.lock_by_path().take(directory);
         let descriptors = self.mark_removed(removed.into_values());
         drop(names);
-        let outcome = self.with_descriptors(|| fs::remove_dir_all(directory));
+        // Close the files first, because NFS cannot remove a directory that has an open file.
         drop(descriptors);
+        let outcome = self.with_descriptors(|| fs::remove_dir_all(directory));
         outcome.map_err(|error| DiskError::from_system("remove", directory, error))
     }
 

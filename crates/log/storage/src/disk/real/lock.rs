@@ -3,7 +3,11 @@
 //! The lock is an `fcntl` record lock on the whole file, like Java's `FileChannel.tryLock`, so
 //! Apache Kafka and Klamm exclude each other. A record lock belongs to the process. The same
 //! process can therefore take it twice, and loses it when it closes *any* descriptor of the file.
-//! On Linux, an `flock` is added, which is not lost that way.
+//! On Linux, an `flock` is added, which is not lost that way. On NFS, the `flock` is itself a
+//! record lock, and is the only lock.
+//!
+//! The controller accepts a restarted broker without waiting for the old session, because the lock
+//! proves that the old process is gone. A failure to lock is therefore never ignored.
 //!
 //! Invariants:
 //! - Only [`RealLock::acquire`] opens a locked file in this process. A process-wide registry
