@@ -361,3 +361,19 @@ fn a_private_directory_is_closed_to_other_users_and_stays_open_to_its_group() {
     assert_eq!(["log", "log/old", "outside"].map(mode), [0o2770, 0o660, 0o644]);
     assert_eq!(["log/new", "secret"].map(|name| mode(name) & 0o007), [0, 0]);
 }
+
+#[test]
+fn a_new_directory_is_closed_to_other_users_and_an_existing_one_keeps_its_mode() {
+    let directory = test_directory();
+    let (disk, path) = (disk(4), |name: &str| directory.path().join(name));
+    let mode = |name: &str| path(name).metadata().unwrap().permissions().mode() & 0o777;
+    fs::create_dir(path("usual")).unwrap();
+    fs::create_dir(path("old")).unwrap();
+    fs::set_permissions(path("old"), fs::Permissions::from_mode(0o777)).unwrap();
+    for name in ["old", "old/t-0", "parent/new"] {
+        run(disk.create_directories(&path(name))).unwrap();
+    }
+    let (usual, private) = (mode("usual"), mode("usual") & !0o007);
+    let modes = ["old", "old/t-0", "parent", "parent/new"].map(mode);
+    assert_eq!(modes, [0o777, private, usual, private]);
+}

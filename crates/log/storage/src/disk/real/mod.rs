@@ -116,7 +116,7 @@ impl Disk for RealDisk {
         Box::pin(async move {
             let device = self.files.devices().of(directory);
             let create = || {
-                fs::create_dir_all(directory)
+                permissions::create_private_directory(directory)
                     .map_err(|error| DiskError::from_system("create", directory, error))
             };
             device.run(create).await

@@ -3,9 +3,9 @@
 //! Invariant: the group's permissions never change, because containers with different user IDs
 //! share a volume through its group.
 
-use std::fs::{self, Permissions};
+use std::fs::{self, DirBuilder, Permissions};
 use std::io;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{DirBuilderExt, PermissionsExt};
 use std::path::Path;
 
 const OTHER_USERS: u32 = 0o007;
@@ -21,6 +21,22 @@ pub(super) fn inherited_mode(path: &Path) -> u32 {
             PRIVATE_FILE_MODE
         }
         _ => FILE_MODE,
+    }
+}
+
+/// Creates a directory that other users cannot access. Missing parents get the usual mode, because
+/// they may later hold the directories of other users.
+pub(super) fn create_private_directory(path: &Path) -> io::Result<()> {
+    let create = || DirBuilder::new().mode(0o777 & !OTHER_USERS).create(path);
+    let created = match (create(), path.parent()) {
+        (Err(error), Some(parent)) if error.kind() == io::ErrorKind::NotFound => {
+            fs::create_dir_all(parent).and_then(|()| create())
+        }
+        (created, _) => created,
+    };
+    match created {
+        Err(_) if path.is_dir() || path.as_os_str().is_empty() => Ok(()),
+        created => created,
     }
 }
 
