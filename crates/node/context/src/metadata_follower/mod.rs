@@ -37,8 +37,8 @@ pub trait MetadataPublisher: Send + Sync {
     fn apply<'a>(&'a self, delta: &'a MetadataDelta, image: &'a MetadataImage)
     -> BoxFuture<'a, ()>;
 
-    /// Signals that a broker's registration has changed, so leadership changes may be urgent. The
-    /// current or next [`Self::apply`] should not wait for work that can be finished later.
+    /// Signals that a partition's leader or a broker's registration has changed, which is urgent.
+    /// The current or next [`Self::apply`] should not wait for work that can be finished later.
     fn hurry(&self) {}
 
     /// Returns whether the publisher has unfinished work that [`Self::retry`] may complete without
@@ -150,7 +150,7 @@ impl FollowerParts {
             };
             select! {
                 biased;
-                () = self.hurry_on_broker_change(&delta, image) => {}
+                () = self.hurry_on_urgent_change(&delta, image) => {}
                 () = applying => {}
             }
         }
@@ -164,15 +164,32 @@ impl FollowerParts {
     }
 
     /// Calls [`MetadataPublisher::hurry`] on all publishers as soon as `delta`, or metadata
-    /// committed after `image`, changes a registration. This future never completes.
-    async fn hurry_on_broker_change(&self, delta: &MetadataDelta, image: &MetadataImage) {
-        if delta.brokers.is_empty() {
-            let mut later = self.committed.clone();
-            while later.next().await.image().cluster() == image.cluster() {}
+    /// committed after `image`, is urgent. This future never completes.
+    async fn hurry_on_urgent_change(&self, delta: &MetadataDelta, image: &MetadataImage) {
+        if !is_urgent(delta) {
+            let (mut later, mut previous) = (self.committed.clone(), image.clone());
+            loop {
+                let next = later.next().await.image().clone();
+                if is_urgent(&MetadataDelta::between(&previous, &next)) {
+                    break;
+                }
+                previous = next;
+            }
         }
         self.publishers.iter().for_each(|publisher| publisher.hurry());
         pending().await
     }
+}
+
+/// Returns whether `delta` changes a broker's registration or the leader epoch of an existing
+/// partition. Producers and followers may be stuck until every broker has applied such a change.
+fn is_urgent(delta: &MetadataDelta) -> bool {
+    let mut partitions = delta.topics.iter().flat_map(|topic| &topic.partitions);
+    !delta.brokers.is_empty()
+        || partitions.any(|partition| {
+            let both = partition.before.as_ref().zip(partition.after.as_ref());
+            both.is_some_and(|(before, after)| before.leader_epoch != after.leader_epoch)
+        })
 }
 
 /// Completes when the [`MetadataPublisher::caught_up`] future of any publisher completes.

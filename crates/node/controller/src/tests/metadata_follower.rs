@@ -1,9 +1,15 @@
 //! The order in which publishers and readers see changes of the metadata.
 
-use crate::testing::{ControlPlane, Options, create, formatted_disk, pass, topic};
+use crate::testing::{ControlPlane, Options, create, formatted_disk, leader, pass, topic};
 use context::metadata_follower::*;
 use metadata::image::{MetadataDelta, MetadataImage};
 use net::BoxFuture;
+use protocol::Uuid;
+use protocol::generated::AlterPartitionReassignmentsRequest;
+use protocol::generated::alter_partition_reassignments_request::{
+    ReassignablePartition, ReassignableTopic,
+};
+use protocol::generated::create_topics_request::CreatableTopic;
 use std::future::ready;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
@@ -155,5 +161,31 @@ async fn a_slow_publisher_is_hurried_when_a_broker_is_fenced() {
     assert!(!notes.is_hurried.load(Ordering::Relaxed));
     drop(broker);
     pass(Duration::from_secs(60)).await;
+    assert!(notes.is_hurried.load(Ordering::Relaxed));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_slow_publisher_is_hurried_when_another_partition_changes_its_leader() {
+    let notes = Notes::new(100);
+    let plane = plane_with(&notes).await;
+    let _first = plane.running_broker().await;
+    let second = plane.lifecycle_with(|settings| {
+        (settings.broker_id, settings.directories) = (2, vec![Uuid::from_u128(2000)]);
+    });
+    second.become_ready().await.unwrap();
+    let replicated = CreatableTopic { replication_factor: 2, ..topic("t", 1) };
+    assert_eq!(plane.create(replicated).await, protocol::ErrorCode::NONE);
+    let follower = 3 - leader(&plane.published().await.image, "t");
+    notes.permits.forget_permits(100);
+    notes.is_hurried.store(false, Ordering::Relaxed);
+    assert_eq!(create(&plane.channel(), topic("large", 1)).await, protocol::ErrorCode::NONE);
+    pass(Duration::from_secs(1)).await;
+    assert!(!notes.is_hurried.load(Ordering::Relaxed));
+    let partitions =
+        vec![ReassignablePartition { partition_index: 0, replicas: Some(vec![follower]) }];
+    let topics = vec![ReassignableTopic { name: "t".into(), partitions }];
+    let request = AlterPartitionReassignmentsRequest { topics, ..Default::default() };
+    plane.channel().ask(&request, 0).await.unwrap();
+    pass(Duration::from_secs(1)).await;
     assert!(notes.is_hurried.load(Ordering::Relaxed));
 }

@@ -9,9 +9,8 @@
 //!
 //! Creating or deleting thousands of logs takes many seconds. Clients normally see such a topic
 //! only when its logs exist. However, a long queue of remaining work becomes a *backlog* after
-//! [`QUEUE_WAIT_MAX`], or when a broker's registration changes, for example because the broker
-//! fails. The image does not wait for a backlog either, and leadership changes overtake the
-//! backlog.
+//! [`QUEUE_WAIT_MAX`], or when a partition's leader or a broker's registration changes. The image
+//! does not wait for a backlog either, and leadership changes overtake the backlog.
 //!
 //! The code that applies the metadata to one partition is in `apply`.
 //!
@@ -52,6 +51,9 @@ const PROGRESS_WAIT: Duration = Duration::from_millis(10);
 /// still waits for after [`QUEUE_WAIT_MAX`] or [`LogChanges::hurry`]. A longer queue then becomes a
 /// backlog, which completes in the background.
 pub(crate) const AWAITED_COUNT_MAX: usize = 256;
+/// The time after which such a short queue becomes a backlog too, because its disk is slow. The
+/// value exceeds [`TIMEOUT`], so that a disk that hangs is found to be silent first.
+pub(crate) const SHORT_QUEUE_WAIT_MAX: Duration = Duration::from_millis(1100);
 
 /// The queues of pending log changes for all log directories of this node.
 #[derive(Debug)]
@@ -183,14 +185,22 @@ impl LogChanges {
                 () = self.settle_queues() => return,
                 () = sleep(QUEUE_WAIT_MAX) => {}
             }
-            for queue in &self.queues {
-                let mut state = lock(&queue.state);
-                let count = state.waiting.len() - state.role_changes.len();
-                state.has_backlog |= count > AWAITED_COUNT_MAX;
+            self.leave_backlogs(AWAITED_COUNT_MAX);
+            if timeout(SHORT_QUEUE_WAIT_MAX, self.settle_queues()).await.is_err() {
+                self.leave_backlogs(0);
             }
         }
         self.settle_queues().await;
         self.is_hurried.send_replace(false);
+    }
+
+    /// Turns each queue with more than `count_max` waiting creations and deletions into a backlog.
+    fn leave_backlogs(&self, count_max: usize) {
+        for queue in &self.queues {
+            let mut state = lock(&queue.state);
+            let count = state.waiting.len() - state.role_changes.len();
+            state.has_backlog |= count > count_max;
+        }
     }
 
     async fn settle_queues(&self) {

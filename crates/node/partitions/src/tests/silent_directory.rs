@@ -1,7 +1,7 @@
 //! A log directory whose disk neither answers nor fails, or has a backlog.
 
 use super::node::*;
-use crate::table::log_changes::{AWAITED_COUNT_MAX, QUEUE_WAIT_MAX, TIMEOUT};
+use crate::table::log_changes::{AWAITED_COUNT_MAX, QUEUE_WAIT_MAX, SHORT_QUEUE_WAIT_MAX, TIMEOUT};
 use metadata::image::DIRECTORY_UNASSIGNED;
 use protocol::generated::metadata::{
     MetadataRecord, PartitionChangeRecord, RemoveTopicRecord, TopicRecord,
@@ -248,6 +248,26 @@ async fn metadata_waits_only_for_a_limited_time_for_the_creation_of_many_logs() 
     let waited = start.elapsed();
     assert!((QUEUE_WAIT_MAX..2 * QUEUE_WAIT_MAX).contains(&waited), "{waited:?}");
     assert!(node.partitions.find(id(COUNT - 1)).is_err(), "the last log is not created yet");
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_urgent_change_does_not_wait_for_a_short_queue_on_a_slow_disk() {
+    const COUNT: i32 = AWAITED_COUNT_MAX as i32;
+    let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
+    node.apply(&[broker(1), broker(2), topic()]).await;
+    let some: Vec<_> = (0..COUNT).map(|index| partition(index, &[1, 2])).collect();
+    node.partitions.hurry();
+    let start = Instant::now();
+    let pass_time = async {
+        loop {
+            tokio::time::advance(TIMEOUT / 2).await;
+        }
+    };
+    tokio::select! {
+        _ = node.apply(&some) => {}
+        () = pass_time => {}
+    }
+    assert!(start.elapsed() <= 2 * SHORT_QUEUE_WAIT_MAX, "{:?}", start.elapsed());
 }
 
 #[tokio::test(start_paused = true)]
