@@ -21,6 +21,9 @@ use crate::disk::{DiskError, if_there};
 use crate::log::LogError;
 use crate::names::{PartitionDirectoryName, PartitionDirectoryStage, TopicPartition};
 
+/// The backoff before a removal is retried that has failed because a reader has a file open.
+const BUSY_BACKOFF_MS: i64 = 10_000;
+
 /// A `-delete` partition directory that is scheduled for removal at `due_ms`.
 #[derive(Debug)]
 pub(super) struct Deletion {
@@ -76,7 +79,27 @@ impl LogDirectories {
     ) -> Result<(), DeleteError> {
         let stage = PartitionDirectoryStage::Delete(unique);
         let path = self.take_away(partition, stage, now_ms).await?;
-        self.remove_later(path, partition.directory(), now_ms);
+        let directory = partition.directory();
+        // Ignore errors, because the removal reports a failed disk and keeps the saved records.
+        let _ = self.delete_kept(&path).await;
+        self.remove_later(path, directory, now_ms);
+        Ok(())
+    }
+
+    /// Deletes a replica whose partition continues on other nodes. Unlike [`Self::delete`], this
+    /// keeps the saved records that may exist nowhere else (see [`Self::left_behind`]).
+    ///
+    /// # Errors
+    /// As [`Self::delete`].
+    pub async fn delete_reassigned(
+        &self,
+        partition: &Arc<PartitionLog>,
+        unique: Uuid,
+        now_ms: i64,
+    ) -> Result<(), DeleteError> {
+        let stage = PartitionDirectoryStage::Delete(unique);
+        let path = self.take_away(partition, stage, now_ms).await?;
+        self.leave(path, partition.directory(), now_ms).await;
         Ok(())
     }
 
@@ -95,7 +118,9 @@ impl LogDirectories {
         now_ms: i64,
     ) -> Result<(), DeleteError> {
         let stage = PartitionDirectoryStage::Stray(unique);
-        self.take_away(partition, stage, now_ms).await.map(drop)
+        self.take_away(partition, stage, now_ms).await?;
+        partition.directory().has_new_stray.notify_one();
+        Ok(())
     }
 
     /// Schedules the removal of the partition directory at `path` after the current file deletion
@@ -120,9 +145,15 @@ impl LogDirectories {
         // If the log directory is offline, drop its due removals. The next startup finds the
         // `-delete` directories again.
         for deletion in due {
-            if directory.is_online() {
-                let outcome = self.remove_if_there(&deletion.path).await;
-                removed.directories += usize::from(directory.note(outcome).is_ok());
+            if !directory.is_online() {
+                break;
+            }
+            match self.remove_unless_kept(&deletion).await {
+                Err(error) if error.is_busy() => {
+                    let due_ms = now_ms.saturating_add(BUSY_BACKOFF_MS);
+                    self.deletions().push(Deletion { due_ms, ..deletion });
+                }
+                outcome => removed.directories += usize::from(directory.note(outcome).is_ok()),
             }
         }
         let waiting = self.deletions().iter().filter(|it| is_here(it)).map(|it| it.due_ms).min();

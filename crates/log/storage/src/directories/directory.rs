@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex};
 use crossbeam_utils::CachePadded;
 use protocol::sync::lock;
 use protocol::{ErrorCode, Uuid};
-use tokio::sync::watch;
+use tokio::sync::{Notify, watch};
 
 use super::checkpoints::Checkpoints;
 use super::shared_sync::SharedSync;
@@ -54,6 +54,8 @@ pub struct LogDirectory {
     /// The coalesced fsync of this directory, which makes the creation, renaming and deletion of
     /// partition directories durable.
     pub(super) names: SharedSync,
+    /// The signal that a partition's directory has received a `-stray` name.
+    pub(super) has_new_stray: Notify,
     /// The last saved content of the checkpoint files. A writer holds this lock from before it
     /// reads the logs' offsets until it has written the files.
     pub(super) checkpoints: tokio::sync::Mutex<Checkpoints>,
@@ -104,6 +106,7 @@ impl LogDirectory {
             health: Arc::default(),
             lock: Mutex::new(None),
             last_stop: None,
+            has_new_stray: Notify::new(),
             partitions: AtomicUsize::new(0),
             creating: AtomicUsize::new(0),
             cordoned: AtomicBool::new(false),

@@ -173,7 +173,7 @@ async fn remove(
 ) -> Result<(), DiskError> {
     let path = directory.join(topic_partition.to_string());
     match stray_name {
-        Some(name) => disk.rename(&path, &directory.join(name)).await?,
+        Some(name) => crate::disk::rename_directory(disk, &path, &directory.join(name)).await?,
         None => disk.remove_directory(&path).await?,
     }
     disk.sync_directory(directory).await

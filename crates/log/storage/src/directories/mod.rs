@@ -31,6 +31,7 @@ mod flushes;
 mod format;
 mod incomplete;
 mod inventory;
+mod left_behind;
 mod load;
 mod moves;
 mod partition;
@@ -59,6 +60,7 @@ pub use directory::{DirectoryOffline, DirectoryState, ExpectedPartition, LogDire
 pub use duplicates::Duplicate;
 pub use format::{FormatError, NodeIdentity, create_directory, format, read_meta_properties};
 pub use inventory::Inventory;
+pub use left_behind::LeftBehind;
 pub use load::{DirectoryReport, LoadError, LoadedLog, LogConfigs, ReplicatedLog, ReplicatedLogs};
 pub use moves::{MoveError, Orphan};
 pub use partition::{PartitionLog, PlacedLog};

@@ -32,6 +32,7 @@ use super::{
     CreateError, DirectoryOffline, HighWatermarks, LogDirectories, LogDirectory, NewPartition,
     PartitionLog, TopicIdPartition,
 };
+use crate::disk::rename_directory;
 use crate::log::{AppendError, Copied, LogError, LogPlace};
 use crate::names::{PartitionDirectoryName, PartitionDirectoryStage, TopicPartition};
 
@@ -220,7 +221,7 @@ impl LogDirectories {
 
     /// Blocks appends, copies the remaining batches, and replaces the partition's files with the
     /// future replica's files. Existing references to the log stay valid. The old files are removed
-    /// after the file deletion delay.
+    /// later, except for saved records (see `super::left_behind`).
     ///
     /// # Errors
     /// When the move has been abandoned, the remaining batches cannot be copied, or a log directory
@@ -248,7 +249,7 @@ impl LogDirectories {
         self.check_case(&destination, &topic_partition).await?;
         let exchanged = self.exchange(partition, copy, high_watermarks, now_ms);
         let gone = exchanged.await.map_err(|source| copy_failed(partition, source))?;
-        self.remove_later(gone, source, now_ms);
+        self.leave(gone, source, now_ms).await;
         Ok(())
     }
 
@@ -327,6 +328,8 @@ impl LogDirectories {
     ) -> Result<(), LogError> {
         let stage = PartitionDirectoryStage::Delete;
         if let Some(path) = self.take_copy_away(copy, stage).await? {
+            // Whatever recovery has cut off from a copy is still in the original log.
+            let _ = self.delete_kept(&path).await;
             self.remove_later(path, copy.directory(), now_ms);
         }
         Ok(())
@@ -456,7 +459,7 @@ impl LogDirectories {
         to: &Path,
     ) -> Result<(), LogError> {
         let disk = self.disk.as_ref();
-        directory.note(disk.rename(from, to).await)?;
+        directory.note(rename_directory(disk, from, to).await)?;
         let synced = directory.names.sync(disk, directory.path()).await;
         Ok(directory.note(synced)?)
     }

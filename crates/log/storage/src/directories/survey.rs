@@ -1,4 +1,5 @@
-//! Lists a log directory at startup, and classifies its entries by their names.
+//! Lists a log directory at startup, and classifies its entries by their names. A rename that a
+//! crash has interrupted is completed first.
 //!
 //! Kafka refuses to start if a subdirectory is not named like a partition. Klamm reports and
 //! ignores such a subdirectory, for example a file system's `lost+found`.
@@ -13,7 +14,7 @@ use crate::checkpoint::{
     CleanShutdown, LogInventory, MetaProperties, ScrubCheckpoint, SegmentInventory,
 };
 use crate::directory_health::PROBE_FILE_NAME;
-use crate::disk::{Disk, DiskError};
+use crate::disk::{Disk, DiskError, finish_renames};
 use crate::names::{PartitionDirectoryName, PartitionDirectoryStage, TopicPartition};
 
 /// The expected entries of a log directory that other crates write: the metadata quorum's bootstrap
@@ -47,7 +48,7 @@ pub struct Survey {
 impl Survey {
     pub(super) async fn of(disk: &dyn Disk, directory: &Path) -> Result<Self, DiskError> {
         let mut survey = Self::default();
-        for entry in disk.list(directory).await? {
+        for entry in finish_renames(disk, directory).await? {
             if !entry.is_directory {
                 if !is_own_file(&entry.name) {
                     survey.ignored.push(entry.name);

@@ -32,6 +32,9 @@ pub enum DiskErrorKind {
     Locked,
     /// The file exceeds the size limit of its type or of the file system.
     TooLarge,
+    /// The file system cannot perform this rename, as overlayfs cannot rename a directory from a
+    /// lower layer.
+    CrossesDevices,
     /// Any other error occurred, and the disk must be treated as broken.
     Failed,
 }
@@ -51,6 +54,7 @@ impl DiskError {
             io::ErrorKind::StorageFull | io::ErrorKind::QuotaExceeded => DiskErrorKind::NoSpace,
             io::ErrorKind::PermissionDenied => DiskErrorKind::PermissionDenied,
             io::ErrorKind::FileTooLarge => DiskErrorKind::TooLarge,
+            io::ErrorKind::CrossesDevices => DiskErrorKind::CrossesDevices,
             _ => DiskErrorKind::Failed,
         };
         Self { operation, path: path.to_owned(), kind, source: Some(Arc::new(source)) }
@@ -66,6 +70,13 @@ impl DiskError {
     pub fn is_disk_full(&self) -> bool {
         let source = self.source.as_deref();
         self.kind == DiskErrorKind::NoSpace && !source.is_some_and(lacks_descriptors)
+    }
+
+    /// Returns true if a directory could not be removed because a file in it is still open. NFS
+    /// keeps such a file under a hidden name until the file is closed.
+    pub(crate) fn is_busy(&self) -> bool {
+        use io::ErrorKind::{DirectoryNotEmpty, ResourceBusy};
+        self.source.as_ref().is_some_and(|it| matches!(it.kind(), DirectoryNotEmpty | ResourceBusy))
     }
 
     /// Returns the path of the file or directory on which the operation failed.
@@ -91,6 +102,7 @@ impl fmt::Display for DiskError {
                 DiskErrorKind::PermissionDenied => "permission denied",
                 DiskErrorKind::Locked => "locked by another process",
                 DiskErrorKind::TooLarge => "too large for a file of this type",
+                DiskErrorKind::CrossesDevices => "not on the same file system",
                 DiskErrorKind::Failed => "the disk failed",
             }),
         }
@@ -114,6 +126,7 @@ mod tests {
             (5, DiskErrorKind::Failed),
             (13, DiskErrorKind::PermissionDenied),
             (17, DiskErrorKind::AlreadyExists),
+            (18, DiskErrorKind::CrossesDevices),
             (23, DiskErrorKind::NoSpace),
             (24, DiskErrorKind::NoSpace),
             (27, DiskErrorKind::TooLarge),

@@ -18,6 +18,7 @@
 pub(crate) mod caller;
 mod error;
 mod real;
+mod rename;
 pub mod simulated;
 
 use std::fmt::Debug;
@@ -29,6 +30,7 @@ use std::sync::Arc;
 pub use caller::{as_transfer, in_background};
 pub use error::{DiskError, DiskErrorKind};
 pub use real::RealDisk;
+pub(crate) use rename::{finish_renames, rename_directory};
 
 /// The size of a sector, the smallest unit that a device reads or fails to read. Older devices use
 /// a fraction of this size.
@@ -58,7 +60,8 @@ pub trait Disk: Debug + Send + Sync {
     /// Lists the entries of a directory, sorted by name.
     fn list<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, Vec<DirectoryEntry>>;
 
-    /// Creates a directory and any missing parents. Succeeds if the directory already exists.
+    /// Creates a [private](Self::make_private) directory, and any missing parents with the usual
+    /// permissions. Succeeds and changes nothing if the directory already exists.
     fn create_directories<'a>(&'a self, directory: &'a Path) -> DiskFuture<'a, ()>;
 
     /// Renames a file or directory, and atomically replaces any file at `to`. Open handles of the

@@ -28,7 +28,7 @@ use crate::segment::{BATCHES_CHUNK_BYTES, Scan, Segment};
 
 /// The name prefix of the directories for truncated records. A sequence number follows, as in
 /// `cut-off.1`.
-const DIRECTORY_PREFIX: &str = "cut-off.";
+pub(super) const DIRECTORY_PREFIX: &str = "cut-off.";
 
 impl Loader<'_> {
     /// Copies the part of the segment's file that recovery is about to truncate at `end_offset` to

@@ -4,6 +4,7 @@ use std::path::Path;
 use std::sync::atomic::Ordering;
 
 use super::{Log, LogError};
+use crate::disk::rename_directory;
 
 impl Log {
     /// Closes the log of a deleted partition, and renames its directory to `directory`, which the
@@ -20,7 +21,7 @@ impl Log {
         if let Some(failure) = self.health_mut().failure() {
             return Err(LogError::Offline(failure.clone()));
         }
-        let renamed = self.disk.rename(&self.directory(), directory).await;
+        let renamed = rename_directory(self.disk.as_ref(), &self.directory(), directory).await;
         renamed.map_err(|error| self.disk_failed(error))?;
         writer.closed = true;
         self.retired.store(true, Ordering::Relaxed);

@@ -17,7 +17,7 @@ use protocol::ids::Offset;
 
 use super::state::LogEnd;
 use super::writer::Writer;
-use super::{Log, LogError, files};
+use super::{Log, LogError, cut_off, files};
 use crate::disk::{DirectoryEntry, DiskError, if_there};
 use crate::names::{LogFileKind, LogFileName};
 use crate::segment::Segment;
@@ -56,6 +56,32 @@ pub struct SavedRecords {
     pub path: PathBuf,
     /// The base offset of the first saved segment, or `None` if the directory has no segment.
     pub first_offset: Option<Offset>,
+}
+
+/// The kind of a subdirectory whose records may exist nowhere else, so that only an operator may
+/// remove it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum KeptKind {
+    /// See [`SavedKind::Committed`].
+    Committed,
+    /// See [`SavedKind::Undecided`].
+    Undecided,
+    /// Log recovery has truncated the records after a crash.
+    CutOff,
+}
+
+impl KeptKind {
+    /// Returns the kind of an entry in a partition's directory, if the entry must be kept.
+    pub(crate) fn of(entry: &DirectoryEntry) -> Option<Self> {
+        if entry.is_directory && entry.name.starts_with(cut_off::DIRECTORY_PREFIX) {
+            return Some(Self::CutOff);
+        }
+        match SavedName::of(entry)?.kind {
+            SavedKind::Committed => Some(Self::Committed),
+            SavedKind::Undecided => Some(Self::Undecided),
+            SavedKind::Unconfirmed | SavedKind::Replaced => None,
+        }
+    }
 }
 
 impl SavedName {

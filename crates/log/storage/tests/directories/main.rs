@@ -6,6 +6,7 @@
 mod case;
 mod crash;
 mod failures;
+mod left_behind;
 mod lost_logs;
 mod moves;
 mod node;

@@ -30,7 +30,7 @@ use super::LocalPartition;
 use context::findings::{Finding, RaisedFinding};
 
 /// The interval between checks of a directory of saved records that does not expire by age.
-const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+pub(crate) const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 const REPLAY: &str = "Produce them again with `klamm log replay` on that broker's machine, or \
                       discard them. They will follow newer records. Then delete the directory.";
 const REPLAY_COMPACTED: &str = "Copy them to another topic with `klamm log replay --topic OTHER` \

@@ -202,8 +202,12 @@ impl Partitions {
         partition.take_offline(OfflineReason::Deleted);
         let parts = &self.shared.parts;
         let (unique, now_ms) = (parts.environment.random.uuid(), self.shared.wall_ms());
-        let deleted = parts.logs.delete(partition.partition_log(), unique, now_ms);
-        let error = deleted.await.err().map(ReplicaError::Delete);
+        let log = partition.partition_log();
+        let deleted = match self.shared.latest.image().topics().by_id(id.topic_id).is_some() {
+            true => parts.logs.delete_reassigned(log, unique, now_ms).await,
+            false => parts.logs.delete(log, unique, now_ms).await,
+        };
+        let error = deleted.err().map(ReplicaError::Delete);
         change.failure = error.map(|error| FailedReplica { id, error });
         self.shared.request_removals();
         change

@@ -8,9 +8,12 @@ use protocol::{ErrorCode, Uuid};
 use replica::Acks;
 use std::sync::Arc;
 use storage::directories::TopicIdPartition;
+use storage::disk::Disk;
 use storage::disk::simulated::SimulatedDisk;
 
-use crate::{Found, PartitionRead};
+use crate::partition::saved_records::CHECK_INTERVAL;
+use crate::upkeep::moves::left_behind;
+use crate::{Found, PartitionRead, start_upkeep};
 
 fn remove_topic() -> MetadataRecord {
     MetadataRecord::RemoveTopic(RemoveTopicRecord { topic_id: TOPIC_ID })
@@ -154,4 +157,23 @@ async fn a_replica_that_could_lead_reports_its_directory_until_somebody_leads() 
     node.apply(&records).await;
     let reported = node.partitions.shared.moves.assignments.take();
     assert_eq!(reported.into_keys().collect::<Vec<_>>(), [id(0)]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_saved_records_of_a_reassigned_replica_are_reported_until_they_are_removed() {
+    let node = Node::start(&Arc::new(SimulatedDisk::new(1))).await;
+    let _upkeep = start_upkeep(&node.partitions, UPKEEP, Arc::new(|_, _| ()));
+    node.apply(&[broker(1), broker(2), topic(), partition(0, &[2, 1])]).await;
+    let (directory, path) = (node.find(0).log_directory(), node.find(0).log().directory());
+    node.disk.create_directories(&path.join("truncated-committed.5")).await.unwrap();
+    tokio::spawn(left_behind::report(Arc::clone(&node.partitions), Arc::clone(&directory)));
+    node.apply(&[partition(0, &[2])]).await;
+    tokio::time::sleep(2 * CHECK_INTERVAL).await;
+    let left = node.partitions.logs().left_behind(&directory).await.unwrap();
+    let [finding] = &node.environment.findings.current()[..] else { panic!("{left:?}") };
+    assert_eq!(finding.check, protocol::health_checks::TRUNCATED_RECORDS);
+    assert!(finding.message.contains(left[0].path.to_str().unwrap()), "{}", finding.message);
+    node.disk.remove_directory(&left[0].path).await.unwrap();
+    tokio::time::sleep(2 * CHECK_INTERVAL).await;
+    assert_eq!(node.environment.findings.current(), []);
 }

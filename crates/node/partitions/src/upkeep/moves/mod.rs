@@ -3,7 +3,8 @@
 //!
 //! A few worker tasks share all moves and copy one chunk at a time. Another task tells the
 //! controller which directory holds each replica, both for new replicas and for replicas that are
-//! about to move.
+//! about to move. Each log directory also has a task that reports the saved records of replicas
+//! that have left the directory.
 //!
 //! The `storage` crate replaces the log with the finished copy.
 //!
@@ -15,6 +16,7 @@
 //!   disk full waits for space instead.
 
 mod alter;
+pub(crate) mod left_behind;
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -64,6 +66,17 @@ pub fn start_mover(
     tasks.spawn_boxed_on(worker().tell(controller), &partitions.shared.parts.environment.control);
     for _ in 0..concurrency.max(1) {
         tasks.spawn_boxed(worker().work());
+    }
+    for directory in partitions.logs().directories() {
+        let report = left_behind::report(Arc::clone(partitions), Arc::clone(directory));
+        let mut end = ended.clone();
+        tasks.spawn_boxed(async move {
+            tokio::select! {
+                biased;
+                _ = end.wait_for(|end| *end) => {}
+                () = report => {}
+            }
+        });
     }
     BackgroundTasks { end, tasks }
 }
