@@ -29,6 +29,9 @@ pub struct LogConfig {
     /// `retention.ms`: if `delete` is set, a segment is deleted when all its records are older than
     /// this age.
     pub retention_ms: Option<i64>,
+    /// `klamm.log.retention.keep.late.records`: if true, a segment that was long past
+    /// `retention_ms` at its last append ages from that append instead of from its timestamps.
+    pub keeps_late_records: bool,
     /// `retention.bytes`: if `delete` is set, the oldest segments are deleted as long as the rest
     /// of the log has at least this size.
     pub retention_bytes: Option<u64>,
@@ -121,6 +124,7 @@ impl Default for LogConfig {
             index_interval_bytes: 4096,
             preallocate: false,
             retention_ms: Some(WEEK_MS),
+            keeps_late_records: false,
             retention_bytes: None,
             flush_messages: None,
             flush_ms: None,

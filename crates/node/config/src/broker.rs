@@ -61,6 +61,8 @@ pub struct BrokerConfig {
     pub tiering: TieringSettings,
     pub balancer: BalancerSettings,
     pub(super) topic_defaults: TopicDefaults,
+    /// `klamm.log.retention.keep.late.records`.
+    keeps_late_records: bool,
     /// The texts that the configuration was read from.
     pub(super) settings: Settings,
 }
@@ -167,6 +169,7 @@ impl BrokerConfig {
             tiering: TieringSettings::new(&settings)?,
             balancer: BalancerSettings::new(&settings)?,
             topic_defaults: TopicDefaults::new(&settings)?,
+            keeps_late_records: settings.boolean("klamm.log.retention.keep.late.records")?,
             node,
             listeners,
             quorum,
@@ -186,7 +189,11 @@ impl BrokerConfig {
         &self,
         own: impl IntoIterator<Item = (&'a String, &'a String)>,
     ) -> TopicConfig {
-        self.topic_defaults.with(own)
+        let mut has_retention = false;
+        let own = own.into_iter().inspect(|(name, _)| has_retention |= *name == "retention.ms");
+        let mut config = self.topic_defaults.with(own);
+        config.log.keeps_late_records = self.keeps_late_records && !has_retention;
+        config
     }
 
     /// Checks the values that a topic would have of its own.

@@ -196,6 +196,7 @@ impl Cleaning<'_> {
                 offset_index_bytes,
                 time_index_bytes,
                 is_uncleanable: segment.progress().is_uncleanable,
+                is_late: segment.is_late(&self.view.config),
             }
         };
         let cleaned = segments[..count].iter().enumerate();
@@ -269,6 +270,9 @@ impl Cleaning<'_> {
         let copied = self.copy_group(group, map, tracker, &mut output).await;
         let made = match copied {
             Ok(()) => {
+                if !sources[0].is_late(&self.view.config) {
+                    output.cleaned.segment.age_by_timestamps(&self.view.config);
+                }
                 let sealed = self.log.seal_cleaned(&output.cleaned.segment).await;
                 sealed.map_err(CleaningError::from)
             }

@@ -2,7 +2,8 @@
 //! not leave many small segments.
 //!
 //! A group of several segments must fit the size limits even if compaction removes nothing. An
-//! uncleanable segment forms a group of its own.
+//! uncleanable segment forms a group of its own. Segments whose records have arrived late are never
+//! merged with other segments, because retention measures their age differently.
 
 use std::ops::Range;
 
@@ -18,6 +19,7 @@ pub(super) struct GroupMember {
     pub(super) offset_index_bytes: u64,
     pub(super) time_index_bytes: u64,
     pub(super) is_uncleanable: bool,
+    pub(super) is_late: bool,
 }
 
 /// The size limits of a group of segments that are merged into one.
@@ -50,7 +52,7 @@ pub(super) fn group(members: &[GroupMember], limits: GroupLimits) -> Vec<Range<u
                 && sum.offset_index_bytes <= limits.index_bytes
                 && sum.time_index_bytes <= limits.index_bytes;
             let is_alone = first.is_uncleanable || next.is_uncleanable;
-            if is_alone || !is_near || !fits {
+            if is_alone || first.is_late != next.is_late || !is_near || !fits {
                 break;
             }
             end += 1;
@@ -80,6 +82,7 @@ mod tests {
             offset_index_bytes: 8,
             time_index_bytes: 12,
             is_uncleanable: false,
+            is_late: false,
         }
     }
 

@@ -28,6 +28,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use protocol::ids::Offset;
+use protocol::records::StoredBatches;
 
 use super::files::{self, SEGMENT_KINDS};
 use super::state::Segments;
@@ -74,6 +75,21 @@ impl Log {
         let mut state = self.lock();
         let log_end_offset = state.log_end.offset;
         state.cleaned_to = offset.filter(|offset| *offset <= log_end_offset);
+    }
+
+    /// Records that the log has been compacted if `batches`, which a follower has just appended at
+    /// the log end offset `end`, skip any offset. The topic may no longer be configured for
+    /// compaction, and the next startup would then take such a gap for a missing segment file.
+    pub fn note_fetched_gaps(&self, batches: &[u8], Offset(mut end): Offset) {
+        let has_gap = StoredBatches::new(batches, end).map_while(Result::ok).any(|batch| {
+            let header = batch.header();
+            header.base_offset > std::mem::replace(&mut end, header.next_offset())
+        });
+        if has_gap {
+            // The log start offset leaves the whole log for the cleaner.
+            let state = &mut *self.lock();
+            state.cleaned_to.get_or_insert(state.log_start_offset);
+        }
     }
 
     /// Records that the log is compacted up to `offset`, unless the log was truncated after `view`

@@ -18,6 +18,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::StoredBatches;
 use tokio::sync::{MutexGuard, RwLockWriteGuard};
 
+use super::state::floor_index;
 use super::writer::Writer;
 use super::{AppendError, Flushed, Log, LogError, LogSlice, ReadOutcome, ReadRequest};
 
@@ -150,6 +151,8 @@ impl Log {
         }
         let end = self.log_end_offset();
         self.advance_log_start(source.log_start_offset().min(end)).await?;
+        // The cleaner's checkpoint must explain the gaps in the copy, also after a crash.
+        self.restore_cleaned_to(source.cleaned_to().map(|offset| offset.min(end)));
         let is_complete = end == source.log_end_offset();
         Ok(Copied { bytes, is_complete })
     }
@@ -163,8 +166,12 @@ impl Log {
         let batches = source.read_slice(slice).await?;
         let end = self.log_end_offset();
         self.begin_with(&batches, now_ms).await?;
-        let any_epoch = LeaderEpoch(i32::MAX);
-        let appended = self.append_as_follower(&batches, any_epoch, now_ms).await;
+        let index = floor_index(&slice.segments, slice.segment_base_offset);
+        let original = &slice.segments[index.expect("a slice is in one of its segments")];
+        let config = source.config();
+        self.separate_late(original, &config, now_ms).await?;
+        let (any_epoch, appended_ms) = (LeaderEpoch(i32::MAX), original.progress().appended_ms);
+        let appended = self.append_as_follower(&batches, any_epoch, appended_ms).await;
         appended.map_err(|error| match error {
             AppendError::Batch(source) => {
                 let offset = first_damaged(&batches, end);
@@ -172,6 +179,7 @@ impl Log {
             }
             error => error,
         })?;
+        self.inherit_age(end, original, &config).await;
         Ok(batches.len() as u64)
     }
 

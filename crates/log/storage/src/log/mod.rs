@@ -39,6 +39,7 @@ mod error;
 mod files;
 mod flush;
 mod gaps;
+mod late;
 mod leftovers;
 mod load;
 mod open;
@@ -95,7 +96,7 @@ pub use open::{Damaged, Lost, MisplacedStart, OpenOptions};
 pub use read::{LogSlice, ReadOutcome, ReadRequest};
 pub use repair::{Replacement, SegmentRepair};
 pub use retention::RetentionTime;
-pub use saved::{SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
+pub use saved::{KeptKind, SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
 pub use scrub::{DamagedSegment, LogPlace, ScrubError};
 pub use tiering::{SegmentExtent, TierState};
 pub use upload::{SegmentUpload, UploadError};
@@ -177,7 +178,7 @@ impl Log {
         let _flushing = self.flushing.lock().await;
         let _writer = self.lock_writer().await?;
         let from = self.directory();
-        let renamed = self.disk.rename(&from, directory).await;
+        let renamed = crate::disk::rename_directory(self.disk.as_ref(), &from, directory).await;
         renamed.map_err(|error| self.disk_failed(error))?;
         self.lock().directory = directory.into();
         Ok(())

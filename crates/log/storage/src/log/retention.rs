@@ -6,13 +6,17 @@
 //!
 //! A removed file is first renamed to `.deleted`, and is normally deleted only after
 //! `file.delete.delay.ms`, so that readers can finish. Once the rename is durable, a crash does not
-//! bring the segment back.
+//! bring the segment back. Appends wait for the renames, so a large number of segments is removed
+//! in several steps.
+//!
+//! `super::late` determines the age of a segment whose records have arrived late.
 
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
 
 use protocol::ids::Offset;
+use tokio::sync::MutexGuard;
 
 use super::files::{self, SEGMENT_KINDS};
 use super::state::{Snapshots, State, floor_index};
@@ -22,6 +26,9 @@ use crate::config::TierConfig;
 use crate::disk;
 use crate::names::{LogFileKind, LogFileName, LogFileStage};
 use crate::segment::Segment;
+
+/// The maximum number of segments that retention removes before it lets waiting appends proceed.
+const STEP_SEGMENT_COUNT: usize = 16;
 
 /// The timestamps that one retention check uses.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -38,13 +45,6 @@ impl From<i64> for RetentionTime {
     fn from(now_ms: i64) -> Self {
         Self { now_ms, ages_at_ms: now_ms }
     }
-}
-
-/// A file that was renamed to `.deleted`, and is waiting to be deleted from disk.
-#[derive(Debug)]
-pub(super) struct Deletion {
-    name: LogFileName,
-    due_ms: i64,
 }
 
 /// One of the oldest segments of a log, which retention is about to delete.
@@ -118,15 +118,47 @@ impl Log {
                 return Err(error);
             }
         }
-        let removed = self.lock().remove_first(expired, confirmed[0].is_tiered);
-        writer.changing_files = true;
-        self.mark_segments_deleted(&mut writer, &removed, now_ms).await?;
-        writer.changing_files = false;
+        self.remove_in_steps((flushed, writer), &confirmed[..expired], now_ms).await
+    }
+
+    /// Removes the `expired` segments, and releases the flush lock and the writer lock between the
+    /// steps. Stops early if the log is truncated, moved or reconfigured in the meantime. Returns
+    /// the number of removed segments.
+    async fn remove_in_steps<'a>(
+        &'a self,
+        (mut flushed, mut writer): (MutexGuard<'a, Flushed>, MutexGuard<'a, Writer>),
+        expired: &[Expired],
+        now_ms: i64,
+    ) -> Result<usize, LogError> {
+        let conditions = || {
+            let state = self.lock();
+            (state.truncations, Arc::clone(&state.config))
+        };
+        let (before, mut count) = (conditions(), 0);
+        for step in expired.chunks(STEP_SEGMENT_COUNT) {
+            if count > 0 {
+                drop((flushed, writer));
+                // After an early return, the log start offset is checkpointed instead of the fsync.
+                flushed = match self.lock_flushing_for_upkeep().await {
+                    Some(flushed) => flushed,
+                    None => return Ok(count),
+                };
+                writer = self.lock_writer().await?;
+                if conditions() != before {
+                    break;
+                }
+            }
+            let removed = self.lock().remove_first(step.len(), step[0].is_tiered);
+            writer.changing_files = true;
+            self.mark_segments_deleted(&mut writer, &removed, now_ms).await?;
+            writer.changing_files = false;
+            count += step.len();
+        }
         // Release the writer lock, so that appends can continue during the fsync of the directory.
         drop(writer);
         self.sync_directory().await?;
         self.lock().is_removal_unsynced = false;
-        Ok(removed.len())
+        Ok(count)
     }
 
     /// Saves the pending producer snapshots and leader epochs before segments are deleted, because
@@ -257,17 +289,17 @@ impl Log {
             };
             let mut writer = self.lock_writer().await?;
             let due: Vec<_> =
-                writer.deletions.extract_if(.., |file| file.due_ms <= now_ms).collect();
-            let next_due_ms = writer.deletions.iter().map(|file| file.due_ms).min();
+                writer.deletions.extract_if(.., |_, due_ms| *due_ms <= now_ms).collect();
+            let next_due_ms = writer.deletions.values().copied().min();
             (self.directory(), due, next_due_ms)
         };
-        for deletion in due {
+        for (name, _) in due {
             // Stop if the partition was deleted in the meantime, because the old path may now
             // belong to a new partition.
             if self.retired.load(Ordering::Relaxed) {
                 break;
             }
-            self.delete(&directory, &deletion).await?;
+            self.delete(&directory, name).await?;
         }
         Ok(next_due_ms)
     }
@@ -276,20 +308,19 @@ impl Log {
     /// a full disk.
     pub(super) async fn delete_waiting(&self, writer: &mut Writer) -> Result<(), LogError> {
         let directory = self.directory();
-        while let Some(deletion) = writer.deletions.pop() {
-            self.delete(&directory, &deletion).await?;
+        while let Some((name, _)) = writer.deletions.pop_first() {
+            self.delete(&directory, name).await?;
         }
         Ok(())
     }
 
-    async fn delete(&self, directory: &Path, deletion: &Deletion) -> Result<(), LogError> {
-        let path = directory.join(deletion.name.to_string());
+    async fn delete(&self, directory: &Path, name: LogFileName) -> Result<(), LogError> {
+        let path = directory.join(name.to_string());
         let removed = disk::remove_if_there(self.disk.as_ref(), &path).await;
         removed.map_err(|error| self.disk_failed(error))?;
         let state = self.lock();
-        let found =
-            state.segments.binary_search_by_key(&deletion.name.offset, |it| it.base_offset());
-        if let (Ok(index), LogFileKind::Records) = (found, deletion.name.kind) {
+        let found = state.segments.binary_search_by_key(&name.offset, |it| it.base_offset());
+        if let (Ok(index), LogFileKind::Records) = (found, name.kind) {
             state.segments[index].forget_replaced();
         }
         Ok(())
@@ -336,8 +367,7 @@ impl Log {
             let name = writer.unused_name(base_offset, kind);
             let marked = files::mark_deleted(self.disk.as_ref(), &directory, name).await;
             let marked = marked.map_err(|error| self.disk_failed(error))?;
-            let deletion = marked.map(|name| Deletion { name, due_ms });
-            writer.deletions.extend(deletion);
+            writer.deletions.extend(marked.map(|name| (name, due_ms)));
         }
         Ok(())
     }
@@ -350,7 +380,7 @@ impl Writer {
         let mut number = 0;
         loop {
             let name = LogFileName::staged(offset, kind, LogFileStage::Deleted(number));
-            if self.deletions.iter().all(|deletion| deletion.name != name) {
+            if !self.deletions.contains_key(&name) {
                 return name;
             }
             number += 1;
@@ -473,10 +503,13 @@ impl State {
             let progress = segment.progress();
             // If the segment has a timestamp in the future, local retention uses the time of the
             // last append instead. Otherwise an uploaded segment could stay on disk indefinitely
-            // (KAFKA-20609).
-            let is_early = limits.are_local && progress.newest_ms() > now_ms;
-            let newest_ms = if is_early { progress.appended_ms } else { progress.newest_ms() };
-            let age_ms = now_ms.saturating_sub(newest_ms);
+            // (KAFKA-20609). Local retention deletes no records, so it need not keep late segments.
+            let since_ms = match limits.are_local {
+                true if progress.newest_ms() > now_ms => progress.appended_ms,
+                true => progress.newest_ms(),
+                false => segment.retained_since_ms(&self.config, now_ms),
+            };
+            let age_ms = now_ms.saturating_sub(since_ms);
             if by_age && limits.ms.is_none_or(|limit_ms| age_ms <= limit_ms) {
                 break;
             }

@@ -112,6 +112,7 @@ impl Log {
             segment_bytes: u64::from(config.segment_bytes),
             segment_ms: segment_ms.saturating_sub(jitter_ms),
             index_bytes: config.segment_index_bytes,
+            late_after_ms: config.late_after_ms(),
         }
     }
 }

@@ -1,6 +1,8 @@
 //! The writer lock of a log, which serializes appends and other changes to the log's segments, and
 //! the state that the lock guards.
 
+use std::collections::BTreeMap;
+
 use protocol::ids::{LeaderEpoch, Offset};
 use tokio::sync::MutexGuard;
 
@@ -8,6 +10,7 @@ use super::epoch_marker::EpochMarker;
 use super::{Flushed, Log, LogError, files};
 use crate::checkpoint;
 use crate::leader_epochs::LeaderEpochs;
+use crate::names::LogFileName;
 use crate::segment::Segment;
 
 /// The state that the log's writer lock guards.
@@ -23,8 +26,9 @@ pub(super) struct Writer {
     /// The base offset of the new segment of a roll that did not complete. That segment is not part
     /// of the log, but its files may exist and must be deleted.
     pub(super) failed_roll: Option<Offset>,
-    /// The files of removed segments and snapshots that are waiting to be deleted from disk.
-    pub(super) deletions: Vec<super::retention::Deletion>,
+    /// The files of removed segments and snapshots that are waiting to be deleted from disk, each
+    /// with the time at which its deletion is due.
+    pub(super) deletions: BTreeMap<LogFileName, i64>,
     /// The epoch marker file that is currently in the partition's directory, if any. The file's
     /// name lists the recent leader epochs.
     pub(super) epoch_marker: Option<EpochMarker>,

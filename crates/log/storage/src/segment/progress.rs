@@ -55,6 +55,8 @@ pub(crate) struct RollLimits {
     /// The value of `segment.ms` minus this segment's random jitter.
     pub(crate) segment_ms: i64,
     pub(crate) index_bytes: u32,
+    /// The limit for [`Progress::is_late`].
+    pub(crate) late_after_ms: Option<i64>,
 }
 
 impl Progress {
@@ -103,7 +105,11 @@ impl Progress {
 
     pub(crate) fn is_roll_due(&self, next: &NextAppend, limits: &RollLimits) -> bool {
         let full = self.size + next.bytes > limits.segment_bytes;
-        full || self.size > 0 && self.waited_ms(next) > limits.segment_ms
+        // Each append renews the retention of a late segment, and its timestamps may never advance,
+        // so the wall clock must roll such a segment too.
+        let is_late_and_old = self.is_late(limits.late_after_ms)
+            && next.now_ms.saturating_sub(self.created_ms) > limits.segment_ms;
+        full || self.size > 0 && self.waited_ms(next) > limits.segment_ms || is_late_and_old
     }
 
     /// Returns the age of the segment at the `next` append, in milliseconds. The age is measured by
@@ -115,6 +121,11 @@ impl Progress {
             Some(first) if first >= 0 => next.max_timestamp.saturating_sub(first),
             _ => next.now_ms.saturating_sub(self.created_ms),
         }
+    }
+
+    /// Returns whether all records were older than `late_after_ms` at the last append.
+    pub(crate) fn is_late(&self, late_after_ms: Option<i64>) -> bool {
+        late_after_ms.is_some_and(|it| self.appended_ms.saturating_sub(self.newest_ms()) > it)
     }
 
     /// Returns the segment's largest record timestamp in milliseconds, or the time of the last

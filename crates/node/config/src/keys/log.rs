@@ -14,11 +14,16 @@ pub(super) const LOG_KEYS: &[ConfigKey] = keys! {
         "Compression level when the broker compresses with zstd. Topics can override it.";
     "cordoned.log.dirs", List, Is(""), PartsNotEmpty, PerBroker, Used,
         "Log directories in which no new replicas are placed. An asterisk means all.";
+    "klamm.log.retention.keep.late.records", Boolean, Is("true"), Any, ReadOnly, Used,
+        "Whether a segment that was long past its retention at its last append ages from that \
+         append. This does not apply to a topic that sets retention.ms. Kafka behaves like false.";
     "log.cleanup.policy", List, Is("delete"), ListOf(&["compact", "delete"]), ClusterWide, Used,
         "Cleanup of old segments: delete, compact or both. An empty list retains everything. \
          Default for the topic key cleanup.policy.";
     "log.dir", List, Is("/tmp/kafka-logs"), ListNotEmpty, ReadOnly, Used,
-        "Log directories, if log.dirs is not set.";
+        "Log directories, if log.dirs is not set. If neither key is set, the node uses \
+         /tmp/kafka-logs only if that directory already has data, and otherwise klamm-data in its \
+         working directory.";
     "log.dir.failure.timeout.ms", Long, Is("30000"), AtLeast(1), ReadOnly, NotYet,
         "Time after which a broker shuts down if it cannot report a failed log directory to the \
          controller.";

@@ -9,7 +9,7 @@ use crate::topic_warnings;
 #[test]
 fn without_any_setting_logs_have_kafkas_defaults() {
     let topic = config("").topic_config(&map(&[]));
-    assert_eq!(topic.log, LogConfig::default());
+    assert_eq!(topic.log, LogConfig { keeps_late_records: true, ..LogConfig::default() });
     assert_eq!(topic.min_insync_replicas, 1);
     assert_eq!(topic.log.compaction_lag_ms_max, i64::MAX);
     assert_eq!(topic.log.dirty_ratio_min, 0.5);
@@ -40,6 +40,7 @@ fn the_keys_of_the_node_stand_in_for_those_of_topics() {
         index_interval_bytes: 1,
         preallocate: true,
         retention_ms: Some(180_000),
+        keeps_late_records: true,
         retention_bytes: Some(5),
         flush_messages: Some(6),
         flush_ms: Some(7),
@@ -61,6 +62,15 @@ fn the_keys_of_the_node_stand_in_for_those_of_topics() {
     };
     assert_eq!(topic.log, expected);
     assert_eq!(topic.min_insync_replicas, 2);
+}
+
+#[test]
+fn late_records_are_kept_unless_the_topic_sets_its_retention_or_the_node_opts_out() {
+    let keeps = |lines, own| config(lines).topic_config(&map(own)).log.keeps_late_records;
+    assert!(keeps("", &[]));
+    assert!(keeps("log.retention.hours=168", &[("segment.ms", "1000")]));
+    assert!(!keeps("", &[("retention.ms", "604800000")]));
+    assert!(!keeps("klamm.log.retention.keep.late.records=false", &[]));
 }
 
 #[test]

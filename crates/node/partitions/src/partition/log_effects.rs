@@ -126,7 +126,9 @@ impl LocalPartition {
             self.save_lower_recovery_point(durable).await;
             self.save_log_start().await;
         }
+        let end = self.log().log_end_offset();
         self.log().append_as_follower(fetched, epoch, now_ms).await?;
+        self.log().note_fetched_gaps(fetched, end);
         self.schedule_flush_check();
         Ok(self.flush_if_required().await?)
     }

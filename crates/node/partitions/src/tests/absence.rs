@@ -87,3 +87,21 @@ async fn records_that_the_leader_keeps_sending_and_disowning_are_saved_once() {
     }
     assert_eq!(partition.log().saved_records().await.unwrap().len(), 1);
 }
+
+#[tokio::test(start_paused = true)]
+async fn a_copy_of_a_topic_that_is_no_longer_compacted_lacks_no_segment_files() {
+    let disk = Arc::new(SimulatedDisk::new(1));
+    let node = Node::start(&disk).await;
+    node.apply(&[broker(1), broker(2), topic(), partition(0, &[2, 1])]).await;
+    let mut config = node.find(0).log().config().as_ref().clone();
+    config.segment_bytes = 100;
+    node.find(0).log().update_config(config);
+    for offset in [0, 50] {
+        answer(&node, offset, Duration::ZERO).await;
+    }
+    assert_eq!(node.find(0).log().segment_count(), 2);
+    node.partitions.close().await;
+    drop(node);
+    let node = Node::start(&disk).await;
+    assert_eq!(node.partitions.logs().partitions()[0].log().missing(), []);
+}

@@ -322,3 +322,28 @@ fn a_temporary_name_is_no_name_of_a_log() {
     fixture.reopen(false, Offset(20)).unwrap();
     assert_eq!(fixture.log.log_end_offset(), Offset(20));
 }
+
+#[test]
+fn an_append_does_not_wait_until_retention_has_renamed_all_segments() {
+    const COUNT: usize = 100;
+    let mut fixture = filled(1);
+    let log = &fixture.log;
+    while log.segment_count() <= COUNT {
+        finish(log.append_as_leader(&mut batch(10), &APPEND, &mut fixture.codecs)).unwrap();
+        finish(log.roll(NOW_MS)).unwrap();
+    }
+    let end = log.log_end_offset();
+    finish(log.advance_log_start(end)).unwrap();
+    let mut retention = pin!(log.apply_retention(end, NOW_MS));
+    while log.segment_count() > COUNT {
+        assert!(poll_once(&mut retention).is_none());
+    }
+    let mut bytes = batch(10);
+    let mut append = pin!(log.append_as_leader(&mut bytes, &APPEND, &mut fixture.codecs));
+    while poll_once(&mut append).map(Result::unwrap).is_none() {
+        let _ = poll_once(&mut retention).map(|_| panic!("retention has ended first"));
+    }
+    assert!(log.segment_count() > COUNT / 2, "{}", log.segment_count());
+    assert_eq!(finish(retention).unwrap(), COUNT);
+    assert_eq!(sizes(log, end.0).len(), 1);
+}

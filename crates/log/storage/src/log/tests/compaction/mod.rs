@@ -303,3 +303,45 @@ fn the_last_value_of_each_key_stays_whatever_format_it_was_written_in() {
         compacted.crash();
     }
 }
+
+#[test]
+fn compaction_changes_the_age_of_no_late_record_and_makes_no_record_late() {
+    const RETENTION_MS: i64 = 1000;
+    // Each segment lists the key and the age of its records. Returns the log start offset after a
+    // cleaning, a restart and a retention check shortly after the appends.
+    let start_after = |segments: &[&[(u8, i64)]]| {
+        let (retention_ms, keeps_late_records) = (Some(RETENTION_MS), true);
+        let config = LogConfig { retention_ms, keeps_late_records, compact: true, ..small() };
+        let mut fixture = CompactedLog::new(LogConfig { segment_bytes: 200, ..config }, 1);
+        for records in segments {
+            for (key, age_ms) in *records {
+                let mut batch = BatchBuilder::new(BatchTemplate::new(0));
+                let (timestamp_ms, key) = (NOW_MS - age_ms, Some(&[*key][..]));
+                batch.append(&NewRecord { timestamp_ms, key, value: key, headers: &[] }).unwrap();
+                let mut batch = batch.finish(&mut Compressor::new()).unwrap();
+                fixture.append(&mut batch, AppendOrigin::Client);
+            }
+            fixture.roll();
+        }
+        fixture.clean();
+        fixture.restart();
+        let (log, now_ms) = (&fixture.log, NOW_MS + RETENTION_MS / 2);
+        run(log.apply_retention(log.log_end_offset(), now_ms)).unwrap();
+        log.log_start_offset()
+    };
+    assert_eq!(start_after(&[&[(1, 9000)], &[(2, 900)]]), Offset(0));
+    assert_eq!(start_after(&[&[(1, 9000), (2, 0)], &[(2, 0)]]), Offset(2));
+}
+
+#[test]
+fn a_moved_copy_knows_that_compaction_has_caused_its_gaps() {
+    let mut source = CompactedLog::new(LogConfig { compact: true, ..small() }, 1);
+    for _ in 0..2 {
+        source.append_records(&BatchTemplate::new(0), &[(1, Some(1))]);
+        source.roll();
+    }
+    let cleaned_to = source.clean();
+    let copy = Fixture::new(small());
+    while !run(copy.log.copy_from(&source.log, 1, NOW_MS)).unwrap().is_complete {}
+    assert_eq!(copy.log.cleaned_to(), Some(cleaned_to));
+}
