@@ -4,7 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
-use config::{Base, BrokerConfig, Sources};
+use config::{Base, BrokerConfig, DATA_DIRECTORY, Sources};
 use protocol::Collect;
 
 use crate::system;
@@ -15,7 +15,9 @@ pub fn configuration(file: &Path) -> Result<BrokerConfig> {
     let content = fs::read(file).with_context(shown)?;
     let sources =
         Sources { base: Base::File(&content), environment: &system::variables(), overrides: &[] };
-    BrokerConfig::load_offline(&sources).with_context(shown)
+    let config = BrokerConfig::load_offline(&sources).with_context(shown)?;
+    let placed = config.with_default_directory(Path::new(DATA_DIRECTORY), Path::new(""));
+    Ok(placed.with_context(shown)?.0)
 }
 
 /// The log directories and the directory of the metadata log, ordered by name.

@@ -2,8 +2,7 @@
 
 use std::path::Path;
 
-/// The default log directory of a node without a file.
-const DATA_DIRECTORY: &str = "klamm-data";
+use config::DATA_DIRECTORY;
 
 /// The log directory to use if `log.dirs` is not set.
 ///

@@ -384,10 +384,14 @@ impl Invocation<'_> {
         let sources =
             Sources { base, environment: self.variables, overrides: &self.arguments.overrides };
         let (config, warnings) = BrokerConfig::load(&sources).with_context(shown)?;
+        // With a named file, the node must choose the same directory as `storage format`.
+        let default = named.map_or(self.data_directory, |_| Path::new(config::DATA_DIRECTORY));
+        let placed = config.with_default_directory(default, self.working_directory);
+        let (config, warning) = placed.with_context(shown)?;
         if named.is_none() && content.is_some() {
             self.check_no_data_is_hidden(&config)?;
         }
-        for warning in warnings {
+        for warning in warnings.into_iter().chain(warning) {
             match warning.is_notice() {
                 true => tracing::info!("{warning}"),
                 false => tracing::warn!("{warning}"),

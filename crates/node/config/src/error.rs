@@ -104,6 +104,12 @@ pub enum ConfigWarning {
         /// Their names.
         variables: String,
     },
+    /// The node keeps its data in Kafka's default directory, which is below `/tmp`.
+    #[error(
+        "log.dirs is not set, and the data is in {path}, which the system may empty; stop the \
+         node, move that directory elsewhere, and set log.dirs"
+    )]
+    TemporaryDirectory { path: String },
     /// An environment variable that counts more than the configuration file.
     #[error("environment variable {variable} overrides {setting}")]
     FileOverridden {

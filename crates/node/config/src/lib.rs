@@ -34,6 +34,7 @@ mod client_keys;
 mod client_metrics;
 mod coordinators;
 mod dead_letters;
+mod default_directory;
 mod describe;
 mod dynamic;
 mod endpoint;
@@ -89,6 +90,7 @@ pub use dead_letters::{
     DEAD_LETTER_TOPIC, DEAD_LETTERS_ENABLE, DeadLetterRefusal, DeadLetterTopic, DeadLettersConfig,
     SOURCE_TOPIC_ID,
 };
+pub use default_directory::DATA_DIRECTORY;
 pub use describe::{ConfigEntry, ConfigSource, ConfigSynonym};
 pub use dynamic::{DynamicConfig, Scope, layers};
 pub use endpoint::{AdvertisedListener, HostPort};

@@ -355,6 +355,7 @@ impl TopicValues {
             timestamp_after_max_ms: self.integer("message.timestamp.after.max.ms"),
             tier: self.tier(has_tier),
             keeps_remote_start: false,
+            keeps_late_records: false,
         }
     }
 

@@ -120,6 +120,7 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.balancer.throttle.bytes.per.second",
             "klamm.client.metrics.receive",
             "klamm.handover.timeout.ms",
+            "klamm.log.retention.keep.late.records",
             "klamm.metrics.listener",
             "klamm.metrics.names",
             "klamm.protocol.legacy",

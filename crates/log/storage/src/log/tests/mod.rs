@@ -8,6 +8,7 @@ mod damage;
 mod embedded;
 mod files;
 mod formats;
+mod late;
 mod model;
 mod reads;
 mod record_sync;
