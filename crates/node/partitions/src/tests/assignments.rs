@@ -168,12 +168,12 @@ async fn the_saved_records_of_a_reassigned_replica_are_reported_until_they_are_r
     node.disk.create_directories(&path.join("truncated-committed.5")).await.unwrap();
     tokio::spawn(left_behind::report(Arc::clone(&node.partitions), Arc::clone(&directory)));
     node.apply(&[partition(0, &[2])]).await;
-    tokio::time::sleep(2 * CHECK_INTERVAL).await;
+    node.environment.timers.sleep(2 * CHECK_INTERVAL).await;
     let left = node.partitions.logs().left_behind(&directory).await.unwrap();
     let [finding] = &node.environment.findings.current()[..] else { panic!("{left:?}") };
     assert_eq!(finding.check, protocol::health_checks::TRUNCATED_RECORDS);
     assert!(finding.message.contains(left[0].path.to_str().unwrap()), "{}", finding.message);
     node.disk.remove_directory(&left[0].path).await.unwrap();
-    tokio::time::sleep(2 * CHECK_INTERVAL).await;
+    node.environment.timers.sleep(2 * CHECK_INTERVAL).await;
     assert_eq!(node.environment.findings.current(), []);
 }
