@@ -75,6 +75,9 @@ fn run_node(
     }
     let overrides = node.overrides.clone();
     let mut arguments = StartArguments { overrides, ..StartArguments::default() };
+    arguments.declared_topics.extend(node.topics.iter().map(|topic| topic.name.clone()));
+    #[cfg(feature = "apply")]
+    arguments.declared_topics.extend(file.iter().flat_map(|file| file.topic_names()).cloned());
     let membership = match &node.discovery {
         Some(discovery) => Membership::begin(discovery, &mut arguments, &mut variables)?,
         None => None,

@@ -31,7 +31,11 @@ fn create(topics: &mut Vec<NewTopic>, config: &BrokerConfig) -> Result<()> {
             Ok(()) => info!("created topic {name} of KAFKA_CREATE_TOPICS"),
             Err((Some(ErrorCode::TOPIC_ALREADY_EXISTS), _)) => {}
             // The other brokers may still be starting.
-            Err((None | Some(ErrorCode::INVALID_REPLICATION_FACTOR), error)) => {
+            Err((code, error))
+                if code.is_none_or(|code| {
+                    code == ErrorCode::INVALID_REPLICATION_FACTOR || code.is_retriable()
+                }) =>
+            {
                 result = Err(error.into());
                 continue;
             }

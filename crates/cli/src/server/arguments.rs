@@ -73,6 +73,8 @@ pub(crate) struct StartArguments {
     pub(crate) format_marker: Option<PathBuf>,
     /// Whether the node is ready only once auto-join has made it a voter.
     pub(crate) waits_for_vote: bool,
+    /// The topics that the caller creates, and that the node must not create with the defaults.
+    pub(crate) declared_topics: Vec<String>,
 }
 
 pub(crate) const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS).with_operands("[FILE]");
@@ -143,8 +145,13 @@ fn parse_with(
     let console_port =
         consoles::requested_port(&parsed.values).map_err(|cause| error(cause.to_string()))?;
     let format_marker = parsed.values.last(FORMAT_ONCE.long).map(PathBuf::from);
-    let arguments =
-        StartArguments { file, overrides, console_port, format_marker, waits_for_vote: false };
+    let arguments = StartArguments {
+        file,
+        overrides,
+        console_port,
+        format_marker,
+        ..StartArguments::default()
+    };
     Ok(match parsed.values.has("daemon") {
         true => Parsed::Launch(arguments),
         false => Parsed::Start(arguments),

@@ -1,49 +1,55 @@
-//! The numbers of replicas in the configuration files that commands write for a new cluster.
+//! The replication defaults in the configuration files that commands write for a cluster.
+//!
+//! Invariant: a new file never lowers a default. A small cluster sets no key, so that new topics
+//! get more replicas once the cluster has grown.
 
 use config::BrokerConfig;
 
-/// The largest replication factor in the files, as is usual for topics of Kafka.
-const REPLICATION_FACTOR_MAX: u16 = 3;
-
-/// Numbers of replicas, the same in all files of a cluster.
+/// Replication defaults, the same in all files of a cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Replicas {
-    factor: i32,
-    in_sync_min: i32,
+    /// `default.replication.factor`, if it is set.
+    factor: Option<i16>,
+    /// `min.insync.replicas`, if it is set.
+    in_sync_min: Option<i32>,
 }
 
 impl Replicas {
-    /// Numbers for a cluster of so many brokers: one of them may fail, if there are others.
+    /// The defaults for a cluster of so many brokers. With three, the minimum also protects the
+    /// topics whose creator names a replication factor.
     pub(super) fn of_brokers(count: u16) -> Self {
-        let factor = count.min(REPLICATION_FACTOR_MAX).into();
-        Self { factor, in_sync_min: 1.max(factor - 1) }
+        Self { factor: (count >= 3).then_some(3), in_sync_min: (count >= 3).then_some(2) }
     }
 
-    /// The numbers in a file that there is.
+    /// The defaults that an existing file sets.
     pub(super) fn of_config(config: &BrokerConfig) -> Self {
+        let given = |key| config.settings().given(key);
         Self {
-            factor: config.topics.replication_factor.into(),
-            in_sync_min: config.topic_defaults().min_insync_replicas,
+            factor: given("default.replication.factor").map(|_| config.topics.replication_factor),
+            in_sync_min: given("min.insync.replicas")
+                .map(|_| config.topic_defaults().min_insync_replicas),
         }
     }
 
     /// The lines for `server.properties`.
     pub(super) fn text(self) -> String {
-        let Self { factor, in_sync_min } = self;
-        format!(
-            "# Topic defaults: the replication factor, and the minimum ISR size for writes\n\
-             # with acks=all. Use the same values on all nodes.\n\
-             default.replication.factor={factor}\n\
-             # The cluster stores the value from its first start. To change it later, see\n\
-             # docs/operate/replication.md\n\
-             min.insync.replicas={in_sync_min}\n\n\
-             # Replication factor and minimum ISR size of the internal topics.\n\
-             offsets.topic.replication.factor={factor}\n\
-             transaction.state.log.replication.factor={factor}\n\
-             transaction.state.log.min.isr={in_sync_min}\n\
-             share.coordinator.state.topic.replication.factor={factor}\n\
-             share.coordinator.state.topic.min.isr={in_sync_min}\n"
-        )
+        let factor = self.factor.map_or_else(
+            || "# A new topic gets one replica per broker, up to three.\n".to_owned(),
+            |factor| {
+                format!(
+                    "# The replication factor of new topics. Use the same value on all nodes.\n\
+                     default.replication.factor={factor}\n"
+                )
+            },
+        );
+        let minimum = self.in_sync_min.map(|minimum| {
+            format!(
+                "# The minimum ISR size for writes with acks=all. The cluster stores the value from\n\
+                 # its first start. To change it later, see docs/operate/replication.md\n\
+                 min.insync.replicas={minimum}\n"
+            )
+        });
+        factor + &minimum.unwrap_or_default()
     }
 }
 
@@ -52,9 +58,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn there_are_no_more_replicas_than_brokers() {
-        assert_eq!(Replicas::of_brokers(1), Replicas { factor: 1, in_sync_min: 1 });
-        assert_eq!(Replicas::of_brokers(2), Replicas { factor: 2, in_sync_min: 1 });
-        assert_eq!(Replicas::of_brokers(9), Replicas { factor: 3, in_sync_min: 2 });
+    fn a_small_cluster_sets_nothing_that_would_outlast_its_growth() {
+        let keys = |count| {
+            let text = Replicas::of_brokers(count).text();
+            Vec::from_iter(text.lines().filter(|it| !it.starts_with('#')).map(str::to_owned))
+        };
+        assert!(keys(1).is_empty() && keys(2).is_empty());
+        assert_eq!(keys(9), ["default.replication.factor=3", "min.insync.replicas=2"]);
     }
 }

@@ -198,7 +198,8 @@ impl Running<'_> {
         variables: &[(String, String)],
     ) -> Result<Started> {
         let prepared = self.process.prepare(arguments, variables).await?;
-        let Prepared { environment, config, directories, is_new } = prepared;
+        let Prepared { environment, mut config, directories, is_new } = prepared;
+        config.topics.declared.extend(arguments.declared_topics.iter().cloned());
         self.presence.publish_configuration(&config);
         process::notify_systemd(&[NotifyState::Status(
             "waiting for the controller quorum and log recovery",

@@ -1,6 +1,7 @@
 //! A node without a configuration file becomes three brokers, with its data.
 
 use std::fs;
+use std::time::{Duration, Instant};
 
 use crate::cluster::{start_broker, start_node, tool};
 use crate::node::process::Node;
@@ -36,24 +37,30 @@ fn one_node_becomes_three_with_its_records_and_offsets() {
     let offsets = tool(&directory, &alone, "consumer-groups", "--describe --group g");
     assert_eq!(alone.stop().code(), Some(143));
 
-    let replicated = "default.replication.factor=3\n";
     let listeners = "listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0";
     directory.write(
         "1.properties",
         &format!(
-            "{replicated}process.roles=broker,controller\nnode.id=1\nlog.dirs=klamm-data\n\
+            "process.roles=broker,controller\nnode.id=1\nlog.dirs=klamm-data\n\
              {listeners}\ncontroller.listener.names=CONTROLLER\n\
              controller.quorum.bootstrap.servers=127.0.0.1:1\n"
         ),
     );
     let first = start_node(&directory, "1.properties");
-    let others = [2, 3].map(|id| start_broker(&directory, &first, id, replicated));
-    tool(&directory, &first, "reassign-partitions", "--replication-factor 3 --wait");
-    // The transaction log was created with a minimum ISR of its own.
-    for entity in ["--broker-defaults", "--topic __transaction_state"] {
-        let alter = format!("--alter {entity} --add-config min.insync.replicas=2");
-        tool(&directory, &first, "configs", &alter);
+    let others = [2, 3].map(|id| start_broker(&directory, &first, id, ""));
+    // The internal topics grow by themselves, and health has the command for the other topic.
+    let health = format!("cluster health --bootstrap-server {}", first.address);
+    let command = "--replication-factor 3 --topic t --wait";
+    let deadline = Instant::now() + Duration::from_secs(60);
+    loop {
+        let health = directory.klamm(&health).out;
+        if health.contains(command) && !health.contains("being reassigned") {
+            break;
+        }
+        assert!(Instant::now() < deadline, "{health}");
     }
+    tool(&directory, &first, "reassign-partitions", command);
+    tool(&directory, &first, "configs", "--alter --topic t --add-config min.insync.replicas=2");
     tool(&directory, &first, "topics", "--create --topic later");
     tool(&directory, &first, "producer-perf-test", &transact.replace("--topic t", "--topic later"));
     let topics = tool(&directory, &others[0], "topics", "--describe");

@@ -66,11 +66,9 @@ pub(crate) async fn ensure_topic(admin: &Admin, topic: &NewTopic) -> client::Res
     if admin.describe_topics(&[&topic.name]).await.values().all(Result::is_ok) {
         return Ok(false);
     }
-    match admin.create_topics(std::slice::from_ref(topic)).await.into_values().collect() {
+    match client::topics::create(admin, topic.clone()).await {
         Ok(()) => Ok(true),
-        Err::<_, client::Error>(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
-            Ok(false)
-        }
+        Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => Ok(false),
         Err(error) => Err(error),
     }
 }

@@ -27,16 +27,24 @@ pub(crate) struct Creation {
 }
 
 pub(super) async fn create(caller: &Caller, creation: Creation) -> Result<Plan> {
-    let new = validated(caller, creation).await?;
+    let named_factor = creation.replication_factor;
+    let mut new = validated(caller, creation).await?;
+    // A factor in the request would turn off the minimum ISR that comes with the default factor.
+    let factor = std::mem::replace(&mut new.replication_factor, named_factor);
     let mut rows = vec![Difference::added("Topic", &new.name)];
     let mut options = Vec::new();
-    for (subject, option, number) in [
-        ("Partitions", "--partitions", new.partition_count),
-        ("Replication factor", "--replication-factor", new.replication_factor.map(i32::from)),
+    for (subject, option, shown, named) in [
+        ("Partitions", "--partitions", new.partition_count, new.partition_count),
+        (
+            "Replication factor",
+            "--replication-factor",
+            factor.map(i32::from),
+            named_factor.map(i32::from),
+        ),
     ] {
-        let number = number.map(|number| number.to_string());
-        rows.push(Difference::added(subject, number.as_deref().unwrap_or("the default")));
-        options.extend(number.map(|number| (option, number)));
+        let shown = shown.map(|number| number.to_string());
+        rows.push(Difference::added(subject, shown.as_deref().unwrap_or("the default")));
+        options.extend(named.map(|number| (option, number.to_string())));
     }
     for (name, value) in &new.configs {
         rows.push(Difference::added(name, value));
@@ -46,7 +54,7 @@ pub(super) async fn create(caller: &Caller, creation: Creation) -> Result<Plan> 
     arguments.extend(options.iter().flat_map(|(option, value)| [*option, value]));
     let command = caller.settings.command("topics", &arguments);
     let mut preview = Preview::new(format!("Create topic {}", new.name), rows, command);
-    if new.replication_factor == Some(1) && caller.clients.cluster.metadata().nodes().len() > 1 {
+    if factor == Some(1) && caller.clients.cluster.metadata().nodes().len() > 1 {
         preview.warn("With one replica, a partition is offline whenever its broker is down.");
     }
     let admin = caller.clients.admin.clone();

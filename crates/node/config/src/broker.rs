@@ -78,6 +78,8 @@ pub struct TopicsConfig {
     pub auto_create: bool,
     /// `delete.topic.enable`.
     pub delete_enabled: bool,
+    /// The topics that a container's variables declare, which are never created automatically.
+    pub declared: std::collections::BTreeSet<String>,
 }
 
 impl BrokerConfig {
@@ -228,6 +230,7 @@ impl TopicsConfig {
             replication_factor: settings.number("default.replication.factor")?,
             auto_create: settings.boolean("auto.create.topics.enable")?,
             delete_enabled: settings.boolean("delete.topic.enable")?,
+            declared: std::collections::BTreeSet::new(),
         })
     }
 }

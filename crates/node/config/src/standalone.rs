@@ -1,8 +1,8 @@
 //! Presets for a node without a configuration file, fitted to the keys that are set.
 //!
-//! A single node gets the values of Kafka's own `server.properties`, so an environment that was
-//! written for Kafka with ZooKeeper also starts one. A member of a larger cluster keeps Kafka's
-//! defaults, as in the apache/kafka image: three replicas for internal topics, and no `node.id`.
+//! A single node gets an id and a quorum of its own, so an environment that was written for Kafka
+//! with ZooKeeper also starts one. A member of a larger cluster keeps Kafka's defaults, as in the
+//! apache/kafka image, and so needs a `node.id`.
 //!
 //! Not the job of this module: formatting the log directories.
 
@@ -33,25 +33,9 @@ const CONTROLLER_PORT: u16 = 9093;
 const ALTERNATIVES: &[[&str; 2]] =
     &[["log.dirs", "log.dir"], [NODE_ID, "broker.id"], [BOOTSTRAP_SERVERS, VOTERS]];
 
-const SINGLE_NODE_PRESETS: &[(&str, &str)] = &[
-    ("group.initial.rebalance.delay.ms", "0"),
-    ("offsets.topic.replication.factor", "1"),
-    ("share.coordinator.state.topic.min.isr", "1"),
-    ("share.coordinator.state.topic.replication.factor", "1"),
-    ("transaction.state.log.min.isr", "1"),
-    ("transaction.state.log.replication.factor", "1"),
-];
-
 /// Keys without which a file of Apache Kafka with ZooKeeper starts no node.
-const MISSING_IN_ZOOKEEPER_FILES: &[&str] = &[
-    ROLES,
-    NODE_ID,
-    CONTROLLER_NAMES,
-    LISTENERS,
-    PROTOCOLS,
-    BOOTSTRAP_SERVERS,
-    "offsets.topic.replication.factor",
-];
+const MISSING_IN_ZOOKEEPER_FILES: &[&str] =
+    &[ROLES, NODE_ID, CONTROLLER_NAMES, LISTENERS, PROTOCOLS, BOOTSTRAP_SERVERS];
 
 /// Adds the keys that the node needs, with its data in `directory`, and returns their names.
 pub(super) fn complete(
@@ -101,7 +85,7 @@ fn missing(given: &Given, directory: &str) -> Vec<(&'static str, String)> {
         presets.push((NODE_ID, "1"));
     }
     if is_single_node(given) {
-        presets.extend(SINGLE_NODE_PRESETS);
+        presets.push(("group.initial.rebalance.delay.ms", "0"));
     }
     let bootstrap_servers = format!("127.0.0.1:{controller_port}");
     let mut missing: Vec<_> = presets

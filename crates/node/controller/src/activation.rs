@@ -59,6 +59,7 @@ pub(super) async fn activate(parts: &ControllerParts) -> Result<Active, WriteErr
         next_offset: committed.end_offset,
         state: committed.state,
         epoch,
+        activated_wall_ms: now.wall_ms,
         parts: parts.clone(),
     };
     active.refresh_config(|_| true);

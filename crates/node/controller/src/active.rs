@@ -129,6 +129,7 @@ pub(super) struct Active {
     pub(super) token_index: TokenIndex,
     pub(super) next_offset: Offset,
     pub(super) epoch: LeaderEpoch,
+    pub(super) activated_wall_ms: i64,
 }
 
 impl Decision {

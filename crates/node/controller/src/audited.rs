@@ -11,7 +11,7 @@ use super::active::{Decision, QuorumChange};
 use config::{ConfigKey, broker_keys, client_metrics_keys, group_keys, topic_keys};
 use context::authorization::ChangeKind::{Added, Changed, Created, Deleted, Removed};
 use context::authorization::{Change, ChangeKind, Sender};
-use metadata::image::{MetadataImage, ResourceKind};
+use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use protocol::generated::metadata::{ClientQuotaRecord, ConfigRecord, MetadataRecord};
 use protocol::{ApiKey, Uuid};
 use raft::VoterChange;
@@ -56,6 +56,12 @@ pub(super) fn changes(
     of_quorum.chain(of_records).chain(of_partitions).collect()
 }
 
+/// Returns true if the controller writes the record for itself, not on behalf of the sender.
+fn is_note(record: &ConfigRecord) -> bool {
+    let notes = ConfigResource::controller_notes();
+    record.resource_type == notes.kind.0 && record.resource_name == notes.name
+}
+
 impl Audit<'_> {
     fn change(&self, kind: ChangeKind, object: &'static str) -> Change {
         Change::new(kind, object, self.sender)
@@ -72,6 +78,7 @@ impl Audit<'_> {
                 let topic = self.image.topics().by_id(removed.topic_id)?;
                 self.change(Deleted, "a topic").on("Topic", &topic.name)
             }
+            MetadataRecord::Config(config) if is_note(config) => return None,
             MetadataRecord::Config(config) => self.of_config(config),
             MetadataRecord::ClientQuota(quota) => self.of_quota(quota),
             MetadataRecord::UserScramCredential(credential) => {

@@ -10,17 +10,17 @@
 //!   topic that the broker needs is created on behalf of the broker.
 //! - Clients keep requesting a topic that cannot be created, so only the first failure, a change of
 //!   the error, and the eventual success are logged.
-//! - A single node without a configuration file presets the replication factor of internal topics
-//!   to 1. That preset is only a minimum: if other brokers have joined, an internal topic gets up
-//!   to Kafka's default of three replicas.
+//! - If no key sets an internal topic's replication factor, the controller chooses the factor, and
+//!   lets the topic grow. A controller that cannot do so gets a request with Kafka's defaults.
+//! - A declared topic is never created here, because it would not get its declared settings.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::{Arc, Mutex};
 
-use config::{BrokerConfig, InternalTopicConfig, InternalTopicsConfig, MetadataTopicSettings};
-use metadata::controller::check_topic_name;
+use config::{BrokerConfig, InternalTopicsConfig, MetadataTopicSettings};
+use metadata::controller::{AUTOMATIC_REPLICAS, WAITING_FOR_BROKERS, check_topic_name};
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -29,7 +29,6 @@ use protocol::sync::lock;
 use tracing::{info, warn};
 
 use crate::ControllerChannel;
-use context::metadata_cache::MetadataCache;
 use metadata::topic_names::{
     CONSUMER_OFFSETS, REMOTE_LOG_METADATA, SHARE_GROUP_STATE, TRANSACTION_STATE,
 };
@@ -39,8 +38,7 @@ const VERSION: i16 = 7;
 /// The maximum number of failed topics to remember. The limit is needed because clients can request
 /// any number of names.
 const REFUSALS_MAX: usize = 1000;
-/// Kafka's default replication factor for all internal topics.
-const INTERNAL_REPLICATION_FACTOR: i16 = 3;
+const MIN_INSYNC_REPLICAS: &str = "min.insync.replicas";
 
 /// The configuration keys that set the replication factor and minimum ISR of an internal topic.
 struct InternalKeys {
@@ -78,9 +76,10 @@ pub struct AutoTopicSettings {
     /// The settings of the internal topics for consumer offsets, transactions and share groups.
     pub internal: InternalTopicsConfig,
     pub remote_log: MetadataTopicSettings,
-    /// The internal topics whose replication factor comes from the preset for a node without a
-    /// configuration file, not from the operator.
-    pub with_preset_factor: Vec<&'static str>,
+    /// The keys of `INTERNAL_KEYS` that are not set.
+    unset_keys: Vec<&'static str>,
+    /// The topics that only their declaration may create.
+    declared: BTreeSet<String>,
     /// The value of `num.partitions` if it is set on this broker, or else -1, which selects the
     /// controller's default.
     pub partition_count: i32,
@@ -96,7 +95,6 @@ pub struct AutoTopicSettings {
 pub struct AutoTopicCreation {
     settings: AutoTopicSettings,
     controller: ControllerChannel,
-    metadata: Arc<MetadataCache>,
     /// The names of the topics whose CreateTopics request is in flight.
     under_way: Arc<Mutex<BTreeSet<String>>>,
     refusals: Arc<Refusals>,
@@ -126,11 +124,12 @@ impl From<&BrokerConfig> for AutoTopicSettings {
         let (has_count, has_factor) =
             (is_given("num.partitions"), is_given("default.replication.factor"));
         let topics = &config.topics;
-        let is_preset = |keys: &&InternalKeys| config.settings().is_preset(keys.replication_factor);
+        let keys = INTERNAL_KEYS.iter().flat_map(|it| [Some(it.replication_factor), it.min_isr]);
         Self {
             internal: config.internal_topics.clone(),
             remote_log: config.tiering.metadata_topic,
-            with_preset_factor: INTERNAL_KEYS.iter().filter(is_preset).map(|it| it.topic).collect(),
+            unset_keys: keys.flatten().filter(|key| !is_given(key)).collect(),
+            declared: topics.declared.clone(),
             partition_count: if has_count { topics.partition_count } else { -1 },
             replication_factor: if has_factor { topics.replication_factor } else { -1 },
             request_timeout_ms: i32::try_from(config.network.request_timeout_ms)
@@ -141,13 +140,8 @@ impl From<&BrokerConfig> for AutoTopicSettings {
 
 impl AutoTopicCreation {
     /// Creates the service, which sends its requests through `controller`.
-    pub fn new(
-        settings: AutoTopicSettings,
-        controller: ControllerChannel,
-        metadata: &Arc<MetadataCache>,
-    ) -> Self {
-        let metadata = Arc::clone(metadata);
-        Self { settings, controller, metadata, under_way: Arc::default(), refusals: Arc::default() }
+    pub fn new(settings: AutoTopicSettings, controller: ControllerChannel) -> Self {
+        Self { settings, controller, under_way: Arc::default(), refusals: Arc::default() }
     }
 
     /// Starts creating topics on behalf of a client, without waiting for the result. Invalid names,
@@ -177,9 +171,9 @@ impl AutoTopicCreation {
         message.or_else(|| error_code.message().map(str::to_owned))
     }
 
-    /// Starts creating topics in the background. Invalid names, and topics that are already being
-    /// created, are skipped. The request is sent on behalf of the client in `context`, or on behalf
-    /// of the broker if `context` is `None`.
+    /// Starts creating topics in the background. Invalid names, declared names, and topics that are
+    /// already being created, are skipped. The request is sent on behalf of the client in
+    /// `context`, or on behalf of the broker if `context` is `None`.
     ///
     /// # Panics
     /// Panics if called outside a Tokio runtime.
@@ -190,7 +184,9 @@ impl AutoTopicCreation {
     ) {
         let mut under_way = lock(&self.under_way);
         let topics = topics.into_iter().filter(|topic| {
-            check_topic_name(&topic.name).is_ok() && under_way.insert(topic.name.to_string())
+            check_topic_name(&topic.name).is_ok()
+                && !self.settings.declared.contains(&*topic.name)
+                && under_way.insert(topic.name.to_string())
         });
         let topics: Vec<_> = topics.collect();
         drop(under_way);
@@ -207,7 +203,7 @@ impl AutoTopicCreation {
         let (controller, names) = (self.controller.clone(), UnderWay { names, all });
         let refusals = Arc::clone(&self.refusals);
         net::spawn(async move {
-            let created = create(&controller, context.as_ref(), &request, &refusals).await;
+            let created = create(&controller, context.as_ref(), request, &refusals).await;
             if let Err(error_code) = created {
                 for name in &names.names {
                     refusals.note(name, Some(Refusal { error_code, message: None }));
@@ -245,11 +241,13 @@ impl AutoTopicCreation {
         let (num_partitions, replication_factor, configs) = match own {
             Some(own) => {
                 let segment_bytes = config("segment.bytes", own.segment_bytes.to_string());
-                let replicas = own.min_insync_replicas;
-                let replicas =
-                    replicas.map(|count| config("min.insync.replicas", count.to_string()));
-                let configs = configs.into_iter().chain([segment_bytes]).chain(replicas);
-                (own.partition_count, self.replication_factor(name, own), configs.collect())
+                let is_automatic = self.is_unset(name, |keys| Some(keys.replication_factor));
+                let minimum = own.min_insync_replicas;
+                let minimum =
+                    minimum.filter(|_| !is_automatic || !self.is_unset(name, |keys| keys.min_isr));
+                let replication = replication_configs(is_automatic, minimum);
+                let configs = configs.into_iter().chain([segment_bytes]).chain(replication);
+                (own.partition_count, own.replication_factor, configs.collect())
             }
             None => (settings.partition_count, settings.replication_factor, Vec::new()),
         };
@@ -264,58 +262,93 @@ impl AutoTopicCreation {
 
     fn remote_log_topic(&self) -> CreatableTopic<'static> {
         let own = self.settings.remote_log;
-        let of_offsets = self.replication_factor(CONSUMER_OFFSETS, &self.settings.internal.offsets);
+        let of_offsets = self.settings.internal.offsets.replication_factor;
         let replication_factor = own.replication_factor.unwrap_or(of_offsets);
-        let min_isr = own.min_insync_replicas.unwrap_or((replication_factor - 1).clamp(1, 2));
+        let is_automatic = own.replication_factor.is_none()
+            && self.is_unset(CONSUMER_OFFSETS, |keys| Some(keys.replication_factor));
+        let of_factor = (!is_automatic).then(|| (replication_factor - 1).clamp(1, 2));
+        let minimum = own.min_insync_replicas.or(of_factor).map(i32::from);
+        let mut configs = vec![
+            config("cleanup.policy", "delete"),
+            config("retention.ms", own.retention_ms.to_string()),
+            config("retention.bytes", "-1"),
+            config("remote.storage.enable", "false"),
+            // Fsync every record, because brokers delete local segments once these records say that
+            // the segments are in remote storage.
+            config("flush.messages", "1"),
+            config("unclean.leader.election.enable", "false"),
+        ];
+        configs.extend(replication_configs(is_automatic, minimum));
         CreatableTopic {
             name: REMOTE_LOG_METADATA.into(),
             num_partitions: own.partition_count,
             replication_factor,
-            configs: vec![
-                config("cleanup.policy", "delete"),
-                config("retention.ms", own.retention_ms.to_string()),
-                config("retention.bytes", "-1"),
-                config("min.insync.replicas", min_isr.to_string()),
-                config("remote.storage.enable", "false"),
-                // Fsync every record, because brokers delete local segments once these records say
-                // that the segments are in remote storage.
-                config("flush.messages", "1"),
-                config("unclean.leader.election.enable", "false"),
-            ],
+            configs,
             ..CreatableTopic::default()
         }
     }
 
-    fn replication_factor(&self, name: &str, topic: &InternalTopicConfig) -> i16 {
-        if !self.settings.with_preset_factor.contains(&name) {
-            return topic.replication_factor;
-        }
-        let broker_count = self.metadata.current().image.cluster().alive_brokers().count();
-        let broker_count = i16::try_from(broker_count).unwrap_or(i16::MAX);
-        broker_count.min(INTERNAL_REPLICATION_FACTOR).max(topic.replication_factor)
+    /// Returns whether the internal topic has the key that `select` returns, and the key is unset.
+    fn is_unset(&self, name: &str, select: fn(&InternalKeys) -> Option<&'static str>) -> bool {
+        let key = INTERNAL_KEYS.iter().find(|keys| keys.topic == name).and_then(select);
+        key.is_some_and(|key| self.settings.unset_keys.contains(&key))
     }
+}
+
+fn replication_configs(
+    is_automatic: bool,
+    minimum: Option<i32>,
+) -> impl Iterator<Item = CreatableTopicConfig<'static>> {
+    let automatic = is_automatic.then(|| config(AUTOMATIC_REPLICAS, "true"));
+    automatic.into_iter().chain(minimum.map(|count| config(MIN_INSYNC_REPLICAS, count.to_string())))
 }
 
 async fn create(
     controller: &ControllerChannel,
     context: Option<&RequestContext>,
-    request: &CreateTopicsRequest<'_>,
+    mut request: CreateTopicsRequest<'static>,
     refusals: &Refusals,
 ) -> Result<(), ErrorCode> {
-    let response = match context {
-        Some(context) => controller.ask_for(context, request, VERSION).await?,
-        None => controller.ask(request, VERSION).await?,
-    };
-    let response: CreateTopicsResponse<'_> = response.decode()?;
-    for topic in response.topics {
-        // TOPIC_ALREADY_EXISTS counts as success, because this broker may request a topic again
-        // before its metadata shows the new topic.
-        let is_there = [ErrorCode::NONE, ErrorCode::TOPIC_ALREADY_EXISTS];
-        let message = topic.error_message.map(Cow::into_owned);
-        let refusal = Refusal { error_code: topic.error_code, message };
-        refusals.note(&topic.name, (!is_there.contains(&topic.error_code)).then_some(refusal));
+    while !request.topics.is_empty() {
+        let response = match context {
+            Some(context) => controller.ask_for(context, &request, VERSION).await?,
+            None => controller.ask(&request, VERSION).await?,
+        };
+        let response: CreateTopicsResponse<'_> = response.decode()?;
+        let mut again = Vec::new();
+        for result in response.topics {
+            if result.error_code == ErrorCode::INVALID_CONFIG
+                && let Some(topic) = request.topics.iter().find(|it| it.name == result.name)
+                && let Some(topic) = with_kafka_defaults(topic)
+            {
+                again.push(topic);
+                continue;
+            }
+            // TOPIC_ALREADY_EXISTS counts as success, because this broker may request a topic again
+            // before its metadata shows the new topic.
+            let is_there = [ErrorCode::NONE, ErrorCode::TOPIC_ALREADY_EXISTS];
+            let message = result.error_message.map(Cow::into_owned);
+            let refusal = Refusal { error_code: result.error_code, message };
+            refusals
+                .note(&result.name, (!is_there.contains(&result.error_code)).then_some(refusal));
+        }
+        request.topics = again;
     }
     Ok(())
+}
+
+/// Returns the request for a controller that cannot choose the replication factor, or `None` if
+/// `topic` does not leave that choice to the controller. The topic will not grow under such a
+/// controller, so it keeps Kafka's default of three replicas, and Kafka's minimum ISR.
+fn with_kafka_defaults(topic: &CreatableTopic<'static>) -> Option<CreatableTopic<'static>> {
+    let position = topic.configs.iter().position(|it| it.name == AUTOMATIC_REPLICAS)?;
+    let mut topic = topic.clone();
+    topic.configs.remove(position);
+    let has_minimum = topic.configs.iter().any(|it| it.name == MIN_INSYNC_REPLICAS);
+    if !has_minimum && topic.name != CONSUMER_OFFSETS {
+        topic.configs.push(config(MIN_INSYNC_REPLICAS, "2"));
+    }
+    Some(topic)
 }
 
 impl Refusals {
@@ -326,6 +359,12 @@ impl Refusals {
             return;
         }
         match refusal {
+            Some(Refusal { message: Some(message), .. }) if message == WAITING_FOR_BROKERS => {
+                info!(
+                    name,
+                    "topic waits for a third broker, for at most the cluster's first minute"
+                );
+            }
             Some(Refusal { error_code, message }) => {
                 let (message, advice) = (message.as_deref(), advice(name, error_code));
                 warn!(name, ?error_code, message, "topic cannot be created; retrying{advice}");

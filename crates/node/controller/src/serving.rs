@@ -1,6 +1,6 @@
 //! Runs the event loop of the active controller. The loop handles requests, fences brokers whose
-//! sessions expire, runs automatic leader elections, removes expired delegation tokens, and appends
-//! no-op records to an idle log (KIP-835).
+//! sessions expire, runs automatic leader elections, grows short internal topics, removes expired
+//! delegation tokens, and appends no-op records to an idle log (KIP-835).
 
 use super::Events;
 use super::activation::register;
@@ -17,7 +17,7 @@ use crate::channel::queue::CallQueue;
 use context::authorization::Change;
 use context::clock::Clock;
 use metadata::VersionedRecord;
-use metadata::controller::{BrokerSession, ElectionKind};
+use metadata::controller::{BrokerSession, ElectionKind, GrowthStep};
 use protocol::ErrorCode;
 use protocol::ids::Offset;
 use protocol::time::Now;
@@ -28,7 +28,7 @@ use tokio::select;
 use tokio::sync::mpsc;
 use tokio::task::JoinHandle;
 use tokio::time::sleep_until;
-use tracing::error;
+use tracing::{error, info};
 
 /// The time for which the controller suspends its timer-driven writes after an append was rejected,
 /// such as on a full disk.
@@ -58,6 +58,8 @@ pub(super) struct Serving {
     /// The time by which this task is scheduled to wake up. A later wake-up shows that the process
     /// was paused.
     wakes_ms: u64,
+    /// The end offset of the metadata at which no internal topic had a step of growth to take.
+    grown_offset: Option<Offset>,
 }
 
 enum Event {
@@ -93,6 +95,7 @@ impl Serving {
             swept_ms: now_ms,
             resumes_ms: now_ms,
             wakes_ms: now_ms,
+            grown_offset: None,
         }
     }
 
@@ -134,7 +137,38 @@ impl Serving {
                 Event::LeadLost => return Err(WriteError::LeadLost),
                 Event::End => return Ok(()),
             }
+            self.grow_internal_topics().await?;
         }
+    }
+
+    /// Takes the steps of growth that the latest records have made possible. After a failed append,
+    /// a later event tries again.
+    async fn grow_internal_topics(&mut self) -> Result<(), WriteError> {
+        let now = self.clock.now();
+        if self.grown_offset == Some(self.active.next_offset) || now.monotonic_ms < self.resumes_ms
+        {
+            return Ok(());
+        }
+        let growth = self.active.controller().grow_internal_topics();
+        if growth.records.is_empty() {
+            self.grown_offset = Some(self.active.next_offset);
+        } else if self.write_own_records(&growth.records, now).await? {
+            for (topic, step) in growth.response {
+                match step {
+                    GrowthStep::Started => {
+                        info!(topic, "copying an internal topic to three brokers")
+                    }
+                    GrowthStep::Completed => info!(topic, "internal topic has three replicas"),
+                    GrowthStep::Abandoned => {
+                        info!(
+                            topic,
+                            "internal topic keeps the replicas that an operator has chosen"
+                        )
+                    }
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Extends all broker sessions by the time that this task woke up late, such as after a pause

@@ -17,7 +17,7 @@ use context::quotas::{Quotas, Unlimited};
 use context::random::Random;
 use context::testing::acls::Rights;
 use context::testing::environment::{NOON_MS, StoppedClock, directory_id, environment};
-use metadata::controller::{SessionRules, bootstrap_records};
+use metadata::controller::{ReplicaSettings, SessionRules, bootstrap_records};
 use metadata::features::{MetadataVersion, default_levels};
 use metadata::image::MetadataImage;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
@@ -200,7 +200,7 @@ impl ControlPlane {
                     node_id: NODE,
                     cluster_id: CLUSTER.to_owned(),
                     partition_count: 1,
-                    replication_factor: 1,
+                    replicas: ReplicaSettings::default(),
                     unclean_recovery_timeout_ms: 300_000,
                 },
                 sessions: SessionRules { timeout_ms: 9000, silence_ms_min: None },
@@ -271,6 +271,7 @@ impl ControlPlane {
                 security_protocol: 0,
             }],
             inter_broker_listener: "PLAINTEXT".to_owned(),
+            replicas: ReplicaSettings::default(),
             directories: vec![directory_id(0)],
             previous_broker_epoch: None,
             heartbeat_interval_ms: 2000,

@@ -126,6 +126,10 @@ pub(crate) enum SecretSource {
 }
 
 impl Definitions {
+    pub fn topic_names(&self) -> impl Iterator<Item = &String> {
+        self.topics.iter().flat_map(BTreeMap::keys)
+    }
+
     /// Whether the file has anything for a schema registry.
     pub fn has_schemas(&self) -> bool {
         self.schema_compatibility.is_some()

@@ -16,14 +16,11 @@ pub const TIMEOUT_VARIABLE: &str = "KLAMM_DISCOVERY_TIMEOUT_MS";
 
 pub(crate) const AUTO_JOIN: &str = "controller.quorum.auto.join.enable";
 
-/// The replication factors of the internal topics, each with the key of its minimum ISR.
-pub(crate) const INTERNAL_TOPICS: [(&str, Option<&str>); 3] = [
-    ("offsets.topic.replication.factor", None),
-    ("transaction.state.log.replication.factor", Some("transaction.state.log.min.isr")),
-    (
-        "share.coordinator.state.topic.replication.factor",
-        Some("share.coordinator.state.topic.min.isr"),
-    ),
+pub(crate) const REPLICATION_FACTORS: [&str; 4] = [
+    "default.replication.factor",
+    "offsets.topic.replication.factor",
+    "transaction.state.log.replication.factor",
+    "share.coordinator.state.topic.replication.factor",
 ];
 
 #[derive(Debug, Clone, Default)]
@@ -40,8 +37,8 @@ pub struct Discovery {
     pub bound_host: String,
     /// The advertised `HOST:PORT` of that listener. The host may be empty.
     pub inter_broker_address: String,
-    /// The configured replication factors and minimum ISRs.
-    pub replication: Vec<(String, usize)>,
+    /// Whether a replication factor above 1 is configured.
+    pub needs_peers: bool,
     /// The configured limit of a new broker's wait for ZooKeeper or for other brokers.
     pub timeout: Option<Duration>,
     /// Whether auto-join is turned off, so that the broker's vote can be removed while it runs.
@@ -64,22 +61,16 @@ pub struct Start {
     pub cluster: Option<String>,
     /// The other controllers. Empty only for a new cluster and for a sole voter.
     pub peers: Vec<String>,
-    /// The number of brokers that the cluster is known to have.
-    pub broker_count: usize,
 }
 
 impl Start {
     /// The start of the first broker of a new cluster.
     pub fn alone(id: i32) -> Self {
-        Self { id, cluster: None, peers: Vec::new(), broker_count: 1 }
+        Self { id, cluster: None, peers: Vec::new() }
     }
 }
 
 impl Discovery {
-    pub fn needs_peers(&self) -> bool {
-        self.replication.iter().any(|(key, count)| key.ends_with(".factor") && *count > 1)
-    }
-
     /// Whether the node adds itself to the voters. An empty volume always does, so it is never
     /// formatted as a quorum of its own.
     pub fn joins(&self, start: &Start, is_empty: bool) -> bool {
@@ -116,24 +107,7 @@ impl Discovery {
                 lines.push("klamm.quorum.anonymous.voters=true".to_owned());
             }
         }
-        if start.broker_count > 1 {
-            lines.extend(self.replication_defaults(start.broker_count));
-        }
         lines
-    }
-
-    /// Kafka's defaults need three brokers. With those of a single node, a client of the first
-    /// broker would create the internal topics before the others have joined.
-    fn replication_defaults(&self, broker_count: usize) -> Vec<String> {
-        let given = |key: &str| self.replication.iter().find(|it| it.0 == key).map(|it| it.1);
-        let mut defaults = Vec::new();
-        for (factor_key, min_isr_key) in INTERNAL_TOPICS {
-            let factor = given(factor_key).unwrap_or(broker_count.min(3));
-            defaults.push((factor_key, factor));
-            defaults.extend(min_isr_key.map(|key| (key, if factor < 3 { 1 } else { 2 })));
-        }
-        defaults.retain(|(key, _)| given(key).is_none());
-        defaults.iter().map(|(key, count)| format!("{key}={count}")).collect()
     }
 }
 
@@ -145,23 +119,23 @@ mod tests {
 
     use super::*;
 
-    fn load(peers: &[&str], broker_count: usize) -> BrokerConfig {
+    fn load(peers: &[&str]) -> BrokerConfig {
         let discovery = Discovery {
             listeners: vec!["PLAINTEXT://:19502".to_owned()],
             advertised: vec!["PLAINTEXT://localhost:19502".to_owned()],
             ..Discovery::default()
         };
         let peers = peers.iter().map(|it| (*it).to_owned()).collect();
-        let start = Start { id: 2, cluster: None, peers, broker_count };
+        let start = Start { id: 2, cluster: None, peers };
         let overrides = &discovery.overrides(&start, "kafka", discovery.joins(&start, false));
         let base = Base::Standalone(Path::new("/data"));
         BrokerConfig::load(&Sources { base, environment: &[], overrides }).unwrap().0
     }
 
     #[test]
-    fn a_single_broker_keeps_its_presets_and_can_be_joined() {
-        let config = load(&[], 1);
-        assert!(config.settings().is_preset(INTERNAL_TOPICS[0].0) && !config.quorum.joins);
+    fn a_single_broker_can_be_joined() {
+        let config = load(&[]);
+        assert!(!config.quorum.joins);
         let controller = &config.listeners.controller_advertised[0];
         assert_eq!((controller.host.as_deref(), controller.port), (Some("kafka"), 20002));
     }
@@ -170,7 +144,7 @@ mod tests {
     fn a_leaving_broker_with_data_does_not_add_its_vote_again() {
         let discovery =
             Discovery { is_leaving: true, has_anonymous_voters: true, ..Discovery::default() };
-        let start = Start { id: 2, cluster: None, peers: vec!["a:1".to_owned()], broker_count: 2 };
+        let start = Start { id: 2, cluster: None, peers: vec!["a:1".to_owned()] };
         assert!(discovery.joins(&start, true) && !discovery.joins(&start, false));
         let overrides = discovery.overrides(&start, "b", false);
         assert!(overrides.contains(&format!("{AUTO_JOIN}=false")));
@@ -178,10 +152,9 @@ mod tests {
     }
 
     #[test]
-    fn a_member_joins_and_replicates_to_the_known_brokers() {
-        let config = load(&["other:19501"], 2);
+    fn a_member_joins_and_leaves_the_replication_factors_to_the_controller() {
+        let config = load(&["other:19501"]);
         assert!(config.quorum.joins && !config.quorum.has_anonymous_voters);
-        assert_eq!(config.settings().given(INTERNAL_TOPICS[0].0), Some("2"));
-        assert_eq!(load(&[], 5).settings().given(INTERNAL_TOPICS[0].0), Some("3"));
+        assert_eq!(REPLICATION_FACTORS.map(|key| config.settings().given(key)), [None; 4]);
     }
 }

@@ -13,7 +13,7 @@ use super::bitnami;
 use super::environment::Environment;
 use super::node_settings::{NodeSettings, key_of_variable};
 use super::obstacles::{self, CONTROLLER};
-use crate::discovery::{AUTO_JOIN, Discovery, INTERNAL_TOPICS, TIMEOUT_VARIABLE};
+use crate::discovery::{AUTO_JOIN, Discovery, REPLICATION_FACTORS, TIMEOUT_VARIABLE};
 use config::CLUSTER_IDS;
 
 /// `properties` includes the node's presets. None for settings that the node will reject.
@@ -39,9 +39,7 @@ pub(super) fn plan(
     };
     let bound_host = HostPort::parse(&inter_broker(&listeners)?).map(|it| it.host);
     let bound_host = bound_host.filter(|host| !["0.0.0.0", "::"].contains(&host.as_str()));
-    let keys = INTERNAL_TOPICS.into_iter().flat_map(|(factor, min_isr)| [Some(factor), min_isr]);
-    let keys = keys.flatten().chain(["default.replication.factor"]);
-    let replication = keys.filter_map(|key| Some((key.to_owned(), given(key)?.parse().ok()?)));
+    let mut factors = REPLICATION_FACTORS.iter().filter_map(|key| given(key)?.parse::<u32>().ok());
     let directory = get("metadata.log.dir").or(get("log.dirs")?.split(',').next())?;
     let cluster = CLUSTER_IDS.into_iter().find_map(|name| settings.environment.get(name));
     Some(Discovery {
@@ -53,7 +51,7 @@ pub(super) fn plan(
         inter_broker_address: inter_broker(&advertised)?,
         listeners,
         advertised,
-        replication: replication.collect(),
+        needs_peers: factors.any(|factor| factor > 1),
         timeout,
         is_leaving: given(AUTO_JOIN).is_some_and(|it| it.eq_ignore_ascii_case("false")),
         has_anonymous_voters: obstacles::has_open_authorizer(settings),

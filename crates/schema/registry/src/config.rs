@@ -78,7 +78,7 @@ pub struct RegistryConfig {
     pub(crate) listeners: Vec<(Address, bool)>,
     pub(crate) client: Properties,
     pub(crate) topic: String,
-    pub(crate) replication_factor: i16,
+    pub(crate) replication_factor: Option<i16>,
     pub(crate) group_id: String,
     pub(crate) is_eligible: bool,
     pub(crate) default_level: Level,
@@ -112,8 +112,7 @@ impl RegistryConfig {
                 &["kafkastore.topic.replication.factor"],
                 "a positive number",
                 factor,
-            )?
-            .unwrap_or(3),
+            )?,
             group_id: text("schema.registry.group.id", "schema-registry"),
             is_eligible: read(
                 &properties,

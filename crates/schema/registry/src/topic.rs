@@ -225,15 +225,18 @@ async fn prepare(admin: &Admin, config: &RegistryConfig) -> client::Result<Check
     let mut is_created = false;
     if metadata.topic_error(name) == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
         let broker_count = i16::try_from(metadata.nodes().len()).unwrap_or(i16::MAX);
-        let factor = config.replication_factor.min(broker_count.max(1));
-        if factor < config.replication_factor {
-            warn!(
+        let factor = config.replication_factor.unwrap_or(3).min(broker_count.max(1));
+        let mut topic = NewTopic::new(name, 1, factor).with_config("cleanup.policy", "compact");
+        match config.replication_factor {
+            // Only the controller knows of the brokers that are starting or restarting.
+            None => topic = topic.with_config(client::topics::AUTOMATIC_REPLICAS, "true"),
+            Some(wanted) if factor < wanted => warn!(
                 "creating topic {name} with only {factor} replica(s), since there are no more \
                  brokers"
-            );
+            ),
+            Some(_) => {}
         }
-        let topic = NewTopic::new(name, 1, factor).with_config("cleanup.policy", "compact");
-        match admin.create_topics(&[topic]).await.into_values().collect::<client::Result<()>>() {
+        match client::topics::create(admin, topic).await {
             Err(error) if error.code() != Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
                 return Err(error);
             }

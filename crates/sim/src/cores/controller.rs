@@ -83,7 +83,7 @@ impl ActiveController {
                 node_id: 100,
                 cluster_id: CLUSTER_ID.to_owned(),
                 partition_count: 1,
-                replication_factor: 3,
+                replicas: metadata::controller::ReplicaSettings { factor: Some(3), minimum: None },
                 // Every broker returns within a run.
                 unclean_recovery_timeout_ms: u64::MAX,
             },

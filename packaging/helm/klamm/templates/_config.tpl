@@ -26,15 +26,14 @@ client.properties: |
 
 {{/* These do not depend on the number of brokers from three on, so that scaling restarts no pod. */}}
 {{- define "klamm.defaultConfig" -}}
+{{- /* The brokers start one by one, so name the factor. A single broker sets nothing that would outlast its growth. */}}
 {{- $factor := min 3 .root.Values.brokers.replicas }}
-{{- $minIsr := max 1 (sub $factor 1) }}
+{{- if gt $factor 1 }}
 default.replication.factor: {{ $factor }}
-offsets.topic.replication.factor: {{ $factor }}
-transaction.state.log.replication.factor: {{ $factor }}
-min.insync.replicas: {{ $minIsr }}
-transaction.state.log.min.isr: {{ $minIsr }}
-share.coordinator.state.topic.replication.factor: {{ $factor }}
-share.coordinator.state.topic.min.isr: {{ $minIsr }}
+{{- end }}
+{{- if gt $factor 2 }}
+min.insync.replicas: 2
+{{- end }}
 {{- if or .root.Values.rack.podLabel .root.Values.rack.names }}
 replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
 {{- end }}

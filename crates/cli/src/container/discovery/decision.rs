@@ -104,22 +104,6 @@ impl View {
     pub(super) fn first_ready(&self) -> Option<&Member> {
         self.members.iter().filter(|it| it.is_ready).min_by_key(|it| it.id)
     }
-
-    /// The number of members that are in a cluster or can join it; None stands for a new one.
-    fn broker_count(&self, cluster: Option<&str>) -> usize {
-        // An id or a name belongs to the member that has data, or else to the earliest one.
-        let (mut holders, empty): (Vec<&Member>, Vec<&Member>) =
-            self.members.iter().partition(|it| it.cluster.is_some());
-        let mut count = holders.iter().filter(|it| it.cluster.as_deref() == cluster).count();
-        for member in empty.into_iter().filter(|it| it.obstacle.is_none()) {
-            let has_id = |it: &Member| it.id.is_some() && it.id == member.id;
-            if !holders.iter().any(|it| has_id(it) || it.has_name_of(member)) {
-                holders.push(member);
-                count += 1;
-            }
-        }
-        count
-    }
 }
 
 impl Member {
@@ -159,10 +143,7 @@ pub(super) fn decide(situation: &Situation<'_>) -> Decision {
 /// waits for enough of them to elect a leader, and never relies on those in its log.
 fn restart(situation: &Situation<'_>, id: i32) -> Decision {
     let Situation { own, voters, view, .. } = *situation;
-    let start = |peers: Vec<String>| {
-        let broker_count = voters.len().max(BTreeSet::from_iter(&peers).len() + 1);
-        Decision::Start(Start { id, cluster: own.cluster.clone(), peers, broker_count })
-    };
+    let start = |peers| Decision::Start(Start { id, cluster: own.cluster.clone(), peers });
     if voters.iter().all(|voter| *voter == id) && (!voters.is_empty() || own.obstacle.is_some()) {
         return start(Vec::new());
     }
@@ -215,7 +196,7 @@ fn first_start(situation: &Situation<'_>, view: &View) -> Decision {
     if !formatted.is_empty() {
         return Decision::Wait("the brokers that have data to become ready".to_owned());
     }
-    let start = Start { broker_count: view.broker_count(None), ..Start::alone(new_id) };
+    let start = Start::alone(new_id);
     let is_missing = |id: &&i32| view.members.iter().all(|it| it.id != Some(**id));
     let missing = Vec::from_iter(view.known.keys().filter(is_missing));
     // A member without an id may be any of them.
@@ -287,7 +268,6 @@ fn join(own: &Member, view: &View, ready: &Member) -> Decision {
         id: own.id.or(former).unwrap_or(unused),
         cluster: ready.cluster.clone(),
         peers: peers.map(|it| it.controller.clone()).collect(),
-        broker_count: view.broker_count(ready.cluster.as_deref()),
     })
 }
 

@@ -60,7 +60,7 @@ impl Session {
             let decision = decision::decide(&Situation {
                 own: &self.own,
                 voters: &self.voters,
-                needs_peers: self.discovery.needs_peers(),
+                needs_peers: self.discovery.needs_peers,
                 timeout: self.discovery.timeout,
                 view: view.as_ref().ok(),
                 has_seen_cluster,

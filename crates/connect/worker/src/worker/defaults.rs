@@ -1,5 +1,6 @@
 //! The defaults with which a distributed worker needs no configuration file.
 
+use client::topics::AUTOMATIC_REPLICAS;
 use connect_api::ConfigMap;
 
 /// The REST API of a worker without a configuration.
@@ -34,7 +35,11 @@ pub(super) fn add_local(properties: &mut ConfigMap) {
 pub(super) fn add_replication_factors(properties: &mut ConfigMap, broker_count: usize) {
     for (store, _) in STORES {
         let key = format!("{store}.storage.replication.factor");
-        properties.entry(key).or_insert(broker_count.clamp(1, 3).to_string());
+        if properties.get(&key).is_none() {
+            properties.set(key, broker_count.clamp(1, 3).to_string());
+            // Only the controller knows of the brokers that are starting or restarting.
+            properties.set(format!("{store}.storage.{AUTOMATIC_REPLICAS}"), "true");
+        }
     }
 }
 
@@ -51,5 +56,7 @@ mod tests {
         assert_eq!(properties.get("offset.storage.topic"), Some("connect-cdc-offsets"));
         assert_eq!(properties.get("config.storage.replication.factor"), Some("3"));
         assert_eq!(properties.get("status.storage.replication.factor"), Some("5"));
+        let is_automatic = |store| properties.get(&format!("{store}.storage.{AUTOMATIC_REPLICAS}"));
+        assert_eq!(["config", "status"].map(is_automatic), [Some("true"), None]);
     }
 }

@@ -34,18 +34,26 @@ pub(super) async fn forward<'m, M: Message<'m>>(
     call: &Call,
     refusal: impl FnOnce(ErrorCode) -> M,
 ) -> Result<Handled, Unanswerable> {
-    let Answered { body, throttle } = match forward_body(node, call, call.body()).await {
-        Ok(answered) => answered,
-        Err(error) => {
-            let mut body = encode(&refusal(error), call.context.api_version)?;
-            let throttle = merge_throttle(call, &mut body);
-            Answered { body, throttle }
-        }
-    };
-    let mut reply = Reply::of_body(&call.context, &body)?;
-    let error_counts = error_counts(call.context.api_key, call.context.api_version, &body);
+    match forward_body(node, call, call.body()).await {
+        Ok(answered) => respond(call, &answered),
+        Err(error) => refuse(call, &refusal(error)),
+    }
+}
+
+/// Responds to a request that could not be forwarded.
+pub(super) fn refuse<'m>(call: &Call, refusal: &impl Message<'m>) -> Result<Handled, Unanswerable> {
+    let mut body = encode(refusal, call.context.api_version)?;
+    let throttle = merge_throttle(call, &mut body);
+    respond(call, &Answered { body, throttle })
+}
+
+/// Passes the controller's response on to the client.
+pub(super) fn respond(call: &Call, answered: &Answered) -> Result<Handled, Unanswerable> {
+    let Answered { body, throttle } = answered;
+    let mut reply = Reply::of_body(&call.context, body)?;
+    let error_counts = error_counts(call.context.api_key, call.context.api_version, body);
     reply.summary.error_counts = error_counts.unwrap_or_default();
-    Ok(Handled::Done(Answer { outcome: Outcome::Reply(reply), throttle }))
+    Ok(Handled::Done(Answer { outcome: Outcome::Reply(reply), throttle: *throttle }))
 }
 
 /// Forwards a delegation token request, after checking that the sender may use token requests. The

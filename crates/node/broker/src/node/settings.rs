@@ -6,7 +6,7 @@ use config::{AdvertisedListener, BrokerConfig};
 use context::environment::Environment;
 use controller::ControllerSettings;
 use controller::lifecycle::LifecycleSettings;
-use metadata::controller::SessionRules;
+use metadata::controller::{ReplicaSettings, SessionRules};
 use net::connector::Connector;
 use net::transport::Address;
 use partitions::{PartitionSettings, UpkeepSettings};
@@ -133,7 +133,7 @@ pub(super) fn controller(
             node_id: config.node.id.0,
             cluster_id: cluster_id.to_owned(),
             partition_count: config.topics.partition_count,
-            replication_factor: config.topics.replication_factor,
+            replicas: replicas(config),
             unclean_recovery_timeout_ms: config.replication.unclean_recovery_timeout_ms,
         },
         sessions: SessionRules {
@@ -147,6 +147,15 @@ pub(super) fn controller(
         incarnation_id,
         listeners,
         held_directories,
+    }
+}
+
+fn replicas(config: &BrokerConfig) -> ReplicaSettings {
+    let is_given = |name| config.settings().given(name).is_some();
+    let minimum = i16::try_from(config.topic_defaults().min_insync_replicas).unwrap_or(i16::MAX);
+    ReplicaSettings {
+        factor: is_given("default.replication.factor").then_some(config.topics.replication_factor),
+        minimum: is_given("min.insync.replicas").then_some(minimum),
     }
 }
 
@@ -219,6 +228,7 @@ pub(super) fn lifecycle(
         rack: config.node.rack.clone(),
         listeners,
         inter_broker_listener: config.listeners.inter_broker_name.clone(),
+        replicas: replicas(config),
         directories: online.filter_map(|directory| directory.id()).collect(),
         previous_broker_epoch: claimed.previous_broker_epoch(),
         heartbeat_interval_ms: config.replication.heartbeat_interval_ms,

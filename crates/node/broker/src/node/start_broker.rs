@@ -291,11 +291,7 @@ impl Starting {
             groups,
             transactions,
             shares,
-            topic_creation: AutoTopicCreation::new(
-                (&*self.config).into(),
-                node.controller.clone(),
-                &self.metadata,
-            ),
+            topic_creation: AutoTopicCreation::new((&*self.config).into(), node.controller.clone()),
             transaction_membership: TransactionMembership::new(
                 &self.config,
                 &self.environment,
@@ -387,8 +383,7 @@ impl Starting {
             let (environment, metadata) = (self.environment.clone(), Arc::clone(&self.metadata));
             return report_missing_store(environment, metadata, self.config.node.id);
         };
-        let creation =
-            AutoTopicCreation::new((&*self.config).into(), controller.clone(), &self.metadata);
+        let creation = AutoTopicCreation::new((&*self.config).into(), controller.clone());
         let (remote_log, tasks) = RemoteLog::start(
             store,
             RemoteLogParts {

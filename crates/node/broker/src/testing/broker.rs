@@ -63,11 +63,7 @@ pub(crate) fn broker(parts: BrokerParts) -> Broker {
         waiting_produce_bytes: tokio::sync::Semaphore::new(1 << 20),
         converted_bytes: ByteBudget::new(1 << 20),
         fetch_bytes_max: 1 << 20,
-        topic_creation: AutoTopicCreation::new(
-            (&config).into(),
-            parts.controller.clone(),
-            &parts.metadata,
-        ),
+        topic_creation: AutoTopicCreation::new((&config).into(), parts.controller.clone()),
         shares: Arc::new(Shares::new(&effective, &environment, &connector, &parts.metadata)),
         partitions: parts.partitions,
         groups: parts.groups,

@@ -1,6 +1,6 @@
 //! A node that gets two others beside it. Its machine can be taken away for good then.
 
-use super::cluster::{Machines, SECOND, address, create_replicated};
+use super::cluster::{CONTROLLER, Machines, SECOND, address, create_replicated};
 use super::replicated::{append, replica};
 use super::*;
 use context::testing::environment::directory_id;
@@ -11,10 +11,12 @@ use metadata::image::{ConfigResource, PartitionRegistration};
 use metadata::topic_names::CONSUMER_OFFSETS;
 use protocol::Uuid;
 use protocol::generated::add_raft_voter_request::Listener;
+use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
 use protocol::generated::update_features_request::FeatureUpdateKey;
 use protocol::generated::{
-    AddRaftVoterRequest, FindCoordinatorRequest, OffsetFetchRequest, UpdateFeaturesRequest,
+    AddRaftVoterRequest, CreateTopicsRequest, FindCoordinatorRequest, OffsetFetchRequest,
+    UpdateFeaturesRequest,
 };
 use protocol::ids::Offset;
 use quorum::InitialVoters;
@@ -221,4 +223,64 @@ async fn a_node_with_both_roles_does_not_join_another_cluster_and_says_so() {
     let first = machines.start(1, KEYS).await.unwrap();
     machines.assert_stranger_is_refused(2, KEYS).await;
     first.stop().await;
+}
+
+fn minimum(node: &Node, topic: &str) -> Option<String> {
+    let image = &node.context.metadata.current().image;
+    image.configs().value(&ConfigResource::topic(topic), "min.insync.replicas").map(str::to_owned)
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_request_to_a_new_cluster_waits_for_the_third_broker() {
+    let machines = Machines::new(3).await;
+    let further_controller = "controller.quorum.bootstrap.servers=10.0.0.100:1,10.0.0.101:1";
+    let _controller = machines.start(CONTROLLER, further_controller).await.unwrap();
+    let first = machines.start(1, "").await.unwrap();
+    let client = machines.connect(1).await;
+    let impatient = create_replicated(&client, "t", 1, -1).await;
+    assert_eq!(impatient, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+
+    let topics = vec![CreatableTopic { replication_factor: -1, ..topic("t", 1) }, topic("own", 1)];
+    let request = CreateTopicsRequest { topics, timeout_ms: 60_000, validate_only: false };
+    let others = async {
+        pass(3 * SECOND).await;
+        // The waiting request does not delay the requests of other clients.
+        let other = machines.connect(1).await;
+        assert_eq!(create_replicated(&other, "other", 1, 1).await, ErrorCode::NONE);
+        (machines.start(2, "").await.unwrap(), machines.start(3, "").await.unwrap())
+    };
+    let (answer, _others) = tokio::join!(client.send(7, &request, 60 * SECOND), others);
+    let answer = answer.unwrap();
+    let results = answer.decode().unwrap().topics;
+    let results = results.iter().map(|it| (&*it.name, it.error_code, it.replication_factor));
+    assert_eq!(Vec::from_iter(results), [("own", ErrorCode::NONE, 1), ("t", ErrorCode::NONE, 3)]);
+    assert_eq!(minimum(&first, "t").as_deref(), Some("2"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn committed_offsets_get_three_copies_although_the_controller_restarts() {
+    const KEYS: &str = "offsets.topic.num.partitions=1";
+    let machines = Machines::new(3).await;
+    let controller = machines.start(CONTROLLER, "").await.unwrap();
+    let first = machines.start(1, KEYS).await.unwrap();
+    let client = machines.connect(1).await;
+    assert_eq!(create_replicated(&client, "t", 1, -1).await, ErrorCode::NONE);
+    assert_eq!(find_coordinator(&client).await, 1);
+    commit_offset(&client, 7).await;
+    controller.stop().await;
+    let _controller = machines.start(CONTROLLER, "").await.unwrap();
+    let second = machines.start(2, KEYS).await.unwrap();
+    pass(5 * SECOND).await;
+    assert_eq!(partition(&second, CONSUMER_OFFSETS).replicas, [1]);
+    let _third = machines.start(3, KEYS).await.unwrap();
+    until_done("raise the minimum", async || match minimum(&second, CONSUMER_OFFSETS) {
+        Some(_) => ErrorCode::NONE,
+        None => ErrorCode::NOT_ENOUGH_REPLICAS,
+    })
+    .await;
+    assert_eq!(partition(&second, CONSUMER_OFFSETS).isr.len(), 3);
+    assert_eq!(partition(&second, "t").replicas, [1]);
+    first.stop().await;
+    let coordinator = find_coordinator(&machines.connect(2).await).await;
+    assert_eq!(committed_offset(&machines.connect(coordinator).await).await, 7);
 }

@@ -31,7 +31,8 @@ pub(super) const NODE_KEYS: &[ConfigKey] = keys! {
     "create.topic.policy.class.name", Class, Null, Any, ReadOnly, Refused,
         "Java class that validates topic creation.";
     "default.replication.factor", Int, Is("1"), Any, ReadOnly, Used,
-        "Replication factor of topics that are created without one.";
+        "Replication factor of topics that are created without one. If unset, a topic gets one \
+         replica per broker, up to three, and with three also min.insync.replicas=2.";
     "delete.topic.enable", Boolean, Is("true"), Any, ReadOnly, Used,
         "Whether topics can be deleted.";
     "node.id", Int, Required, AtLeast(0), ReadOnly, Used,

@@ -30,7 +30,8 @@ pub(super) const TRANSACTION_KEYS: &[ConfigKey] = keys! {
     "transaction.state.log.num.partitions", Int, Is("50"), AtLeast(1), ReadOnly, Used,
         "Number of partitions with which __transaction_state is created.";
     "transaction.state.log.replication.factor", Short, Is("3"), AtLeast(1), ReadOnly, Used,
-        "Replication factor with which __transaction_state is created.";
+        "Replication factor with which __transaction_state is created. If unset, the topic starts \
+         with the brokers that exist, and grows to three replicas.";
     "transaction.state.log.segment.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
         "Segment size of __transaction_state.";
     "transaction.two.phase.commit.enable", Boolean, Is("false"), Any, ReadOnly, NotYet,

@@ -30,10 +30,10 @@ fn without_a_file_there_is_one_node_on_this_machine() {
     assert_eq!(ports, [("PLAINTEXT", 9092), ("CONTROLLER", 9093)]);
     assert_eq!(config.listeners.advertised.len(), 1);
     assert_eq!(config.listeners.inter_broker_name, "PLAINTEXT");
-    assert_eq!(config.internal_topics.offsets.replication_factor, 1);
     assert_eq!(config.internal_topics.offsets.partition_count, 50);
-    assert_eq!(config.internal_topics.transactions.min_insync_replicas, Some(1));
-    assert_eq!(config.internal_topics.share.replication_factor, 1);
+    let is_of_replicas =
+        |key: &str| key.ends_with("replication.factor") || key.ends_with("min.isr");
+    assert!(!config.settings().all().any(|(key, _)| is_of_replicas(key)));
     assert_eq!(config.groups.initial_rebalance_delay_ms, 0);
     assert_eq!(config.metrics.listener, None);
 }

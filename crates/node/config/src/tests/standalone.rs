@@ -110,18 +110,12 @@ fn load_container(environment: &[(&str, &str)]) -> (BrokerConfig, Vec<String>) {
 }
 
 #[test]
-fn only_a_single_node_gets_one_replica_for_internal_topics() {
-    let check = |environment: &[(&str, &str)], expected: (i16, i16, Option<i32>)| {
-        let topics = load_container(environment).0.internal_topics;
-        let (offsets, transactions) = (topics.offsets, topics.transactions);
-        let found = (
-            offsets.replication_factor,
-            transactions.replication_factor,
-            transactions.min_insync_replicas,
-        );
-        assert_eq!(found, expected, "{environment:?}");
+fn only_a_single_node_rebalances_without_a_delay() {
+    let check = |environment: &[(&str, &str)], expected| {
+        let groups = load_container(environment).0.groups;
+        assert_eq!(groups.initial_rebalance_delay_ms, expected, "{environment:?}");
     };
-    let (single, kafka) = ((1, 1, Some(1)), (3, 3, Some(2)));
+    let (single, kafka) = (0, 3000);
     check(&[NODE_2, SOLE_VOTER], single);
     check(&[NODE_2, THREE_VOTERS], kafka);
     check(&[NODE_2, ("KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS", "a:1,b:1")], kafka);

@@ -13,6 +13,9 @@
 //! - New partitions count against the controller mutation quota (KIP-599). From version 6, a topic
 //!   over the quota fails with THROTTLING_QUOTA_EXCEEDED. Earlier versions only throttle the
 //!   client.
+//! - A topic that waits for further brokers also fails with THROTTLING_QUOTA_EXCEEDED, at once. To
+//!   hold the request here would block the forwarding broker's other requests, so that broker
+//!   retries instead.
 //!
 //! Topic creation policies (`create.topic.policy.class.name`) are not supported.
 
@@ -21,7 +24,7 @@ use crate::active::{Active, Decision};
 use crate::request::ControllerRequest;
 use config::DynamicConfig;
 use context::authorization::{Operation, Resource};
-use metadata::controller::{ApiError, CreatedTopic, TopicResult};
+use metadata::controller::{ApiError, Circumstances, CreatedTopic, TopicResult};
 use metadata::restore::TOPIC_RESTORE;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::create_topics_response::{CreatableTopicConfigs, CreatableTopicResult};
@@ -45,7 +48,15 @@ pub(super) fn decide(
         validate_only: asked.validate_only,
     };
     let mutations = request.mutations(&active.parts.quotas, FIRST_STRICT);
-    let controller = active.controller().with_mutation_quota(&mutations);
+    // A controller that was formatted alone names the controllers that are yet to join.
+    let configured_count = active.parts.config.quorum.bootstrap_servers.len();
+    let circumstances = Circumstances {
+        activated_wall_ms: active.activated_wall_ms,
+        now_wall_ms: request.now.wall_ms,
+        has_several_controllers: active.parts.quorum.voter_count().max(configured_count) > 1,
+    };
+    let controller =
+        active.controller().with_mutation_quota(&mutations).with_circumstances(circumstances);
     let mut random = active.parts.environment.random.clone();
     let outcome = match request.is_late(asked.timeout_ms) {
         true => Err(ApiError::bare(ErrorCode::REQUEST_TIMED_OUT)),
@@ -133,7 +144,7 @@ fn visible_configs<'a>(
     CreatableTopicResult {
         num_partitions: created.partition_count,
         replication_factor: created.replication_factor,
-        configs: Some(describe_configs(config, topic)),
+        configs: Some(describe_configs(config, created)),
         ..result
     }
 }
@@ -142,14 +153,9 @@ fn visible_configs<'a>(
 /// (KIP-525).
 fn describe_configs(
     config: &DynamicConfig,
-    topic: &CreatableTopic<'_>,
+    topic: &CreatedTopic,
 ) -> Vec<CreatableTopicConfigs<'static>> {
-    let own = topic.configs.iter().filter_map(|config| {
-        let value = config.value.as_ref()?;
-        Some((config.name.to_string(), value.to_string()))
-    });
-    let own: BTreeMap<String, String> = own.collect_map();
-    let entries = config.describe_topic(&own).into_iter();
+    let entries = config.describe_topic(&topic.configs).into_iter();
     entries
         .map(|entry| CreatableTopicConfigs {
             name: entry.name.into(),

@@ -2,15 +2,14 @@
 
 use super::*;
 use crate::testing::{ControlPlane, formatted_disk};
-use context::metadata_cache::Published;
+use config::{Base, Sources};
 use metadata::image::ConfigResource;
-use protocol::generated::metadata::{MetadataRecord, RegisterBrokerRecord};
 use std::path::Path;
 
 fn creation(plane: &ControlPlane) -> AutoTopicCreation {
     let config = BrokerConfig::standalone(Path::new("/data")).unwrap();
     let settings = AutoTopicSettings { partition_count: 3, ..AutoTopicSettings::from(&config) };
-    AutoTopicCreation::new(settings, plane.channel(), &Arc::default())
+    AutoTopicCreation::new(settings, plane.channel())
 }
 
 /// Lets what is under way end.
@@ -31,7 +30,7 @@ async fn what_a_broker_was_not_given_the_controller_chooses() {
     assert_eq!((settings.partition_count, settings.replication_factor), (-1, -1));
     let plane = ControlPlane::start(&formatted_disk().await).await;
     let broker = plane.running_broker().await;
-    let creation = AutoTopicCreation::new(settings, plane.channel(), &Arc::default());
+    let creation = AutoTopicCreation::new(settings, plane.channel());
     creation.begin(None, ["t"].map(|name| creation.topic(name)));
     wait_until_ended(&creation).await;
     let published = plane.published().await;
@@ -76,12 +75,10 @@ async fn the_topics_of_other_coordinators_are_created_as_kafka_does_for_any_clie
         (TRANSACTION_STATE, "cleanup.policy", "compact"),
         (TRANSACTION_STATE, "compression.type", "uncompressed"),
         (TRANSACTION_STATE, "unclean.leader.election.enable", "false"),
-        (TRANSACTION_STATE, "min.insync.replicas", "1"),
         (TRANSACTION_STATE, "segment.bytes", "104857600"),
         (SHARE_GROUP_STATE, "cleanup.policy", "delete"),
         (SHARE_GROUP_STATE, "compression.type", "producer"),
         (SHARE_GROUP_STATE, "retention.ms", "-1"),
-        (SHARE_GROUP_STATE, "min.insync.replicas", "1"),
         (SHARE_GROUP_STATE, "segment.bytes", "104857600"),
     ] {
         let partitions = &image.topics().by_name(topic).unwrap().partitions;
@@ -102,20 +99,57 @@ fn a_lack_of_brokers_names_the_keys_to_set() {
     assert_eq!(advice(CONSUMER_OFFSETS, ErrorCode::NOT_CONTROLLER), "");
 }
 
+/// Returns a request's replication factor, its minimum ISR, and whether the controller may choose.
+fn replication(topic: &CreatableTopic<'_>) -> (i16, Option<i32>, bool) {
+    let value = |key| topic.configs.iter().find(|it| it.name == key)?.value.as_deref();
+    let minimum = value(MIN_INSYNC_REPLICAS).map(|it| it.parse().unwrap());
+    (topic.replication_factor, minimum, value(AUTOMATIC_REPLICAS).is_some())
+}
+
 #[tokio::test(start_paused = true)]
-async fn a_preset_replication_factor_grows_with_the_brokers_and_a_chosen_one_does_not() {
+async fn the_controller_chooses_the_replicas_of_an_internal_topic_unless_a_key_does() {
     let plane = ControlPlane::start(&formatted_disk().await).await;
-    let mut creation = creation(&plane);
-    let factor = |creation: &AutoTopicCreation| creation.topic(CONSUMER_OFFSETS).replication_factor;
-    let mut published = Published::default();
-    for (broker_id, expected) in [(1, 1), (2, 2), (3, 3), (4, 3)] {
-        let record = RegisterBrokerRecord { broker_id, fenced: false, ..Default::default() };
-        published.image.replay(&MetadataRecord::RegisterBroker(record)).unwrap();
-        creation.metadata.publish(published.clone());
-        assert_eq!(factor(&creation), expected);
+    let request = |name, overrides: &[&str]| {
+        let overrides = &Vec::from_iter(overrides.iter().map(|it| (*it).to_owned()));
+        let base = Base::Standalone(Path::new("/data"));
+        let config = BrokerConfig::load(&Sources { base, environment: &[], overrides }).unwrap().0;
+        AutoTopicCreation::new((&config).into(), plane.channel()).topic(name)
+    };
+    for (name, minimum_of_kafka) in [
+        (CONSUMER_OFFSETS, None),
+        (TRANSACTION_STATE, Some(2)),
+        (SHARE_GROUP_STATE, Some(2)),
+        (REMOTE_LOG_METADATA, Some(2)),
+    ] {
+        let topic = request(name, &["default.replication.factor=1"]);
+        assert_eq!(replication(&topic), (3, None, true));
+        let for_kafka = with_kafka_defaults(&topic).unwrap();
+        assert_eq!(replication(&for_kafka), (3, minimum_of_kafka, false));
+        assert_eq!(with_kafka_defaults(&for_kafka), None);
     }
-    creation.settings.with_preset_factor.clear();
-    assert_eq!(factor(&creation), 1);
+    for (name, key, expected) in [
+        (CONSUMER_OFFSETS, "offsets.topic.replication.factor=3", (3, None, false)),
+        (REMOTE_LOG_METADATA, "offsets.topic.replication.factor=1", (1, Some(1), false)),
+        (TRANSACTION_STATE, "transaction.state.log.replication.factor=3", (3, Some(2), false)),
+        (TRANSACTION_STATE, "transaction.state.log.min.isr=1", (3, Some(1), true)),
+    ] {
+        assert_eq!(replication(&request(name, &[key])), expected, "{key}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_declared_topic_is_left_to_its_declaration() {
+    let plane = ControlPlane::start(&formatted_disk().await).await;
+    let broker = plane.running_broker().await;
+    let mut config = BrokerConfig::standalone(Path::new("/data")).unwrap();
+    config.topics.declared.insert("prices".to_owned());
+    let creation = AutoTopicCreation::new((&config).into(), plane.channel());
+    creation.begin(None, ["prices", "other"].map(|name| creation.topic(name)));
+    wait_until_ended(&creation).await;
+    let published = plane.published().await;
+    let exists = |name| published.image.topics().by_name(name).is_some();
+    assert_eq!(["prices", "other"].map(exists), [false, true]);
+    drop(broker);
 }
 
 #[test]

@@ -62,6 +62,8 @@ pub struct LifecycleSettings {
     pub listeners: Vec<AdvertisedListener>,
     /// The name of the listener for traffic between brokers (`inter.broker.listener.name`).
     pub inter_broker_listener: String,
+    /// The replication defaults that this broker's configuration sets explicitly.
+    pub replicas: metadata::controller::ReplicaSettings,
     /// The ids of the log directories that are online.
     pub directories: Vec<Uuid>,
     /// The broker epoch that the previous process saved in a clean shutdown, or `None` unless every

@@ -129,12 +129,17 @@ impl<'a> Registration<'a> {
             min_supported_version: 0,
             max_supported_version: 1,
         };
+        let replicas = settings.replicas.features().map(|(name, value)| Feature {
+            name: name.into(),
+            min_supported_version: 0,
+            max_supported_version: value,
+        });
         BrokerRegistrationRequest {
             broker_id: settings.broker_id,
             cluster_id: settings.cluster_id.as_str().into(),
             incarnation_id: settings.incarnation_id,
             listeners: listeners.collect(),
-            features: features.chain([inter_broker]).collect(),
+            features: features.chain([inter_broker]).chain(replicas).collect(),
             rack: settings.rack.as_deref().map(Into::into),
             is_migrating_zk_broker: false,
             log_dirs: settings.directories.clone(),

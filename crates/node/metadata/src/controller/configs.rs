@@ -168,8 +168,9 @@ impl Controller<'_> {
         });
         let records: Vec<ConfigRecord> = records.collect();
         let clear_elr = self.clear_elr_records(&records);
+        let note = self.note_explicit_minimum(&records);
         let records = records.into_iter().map(MetadataRecord::Config);
-        Ok(records.map(VersionedRecord::first).chain(clear_elr).collect())
+        Ok(records.map(VersionedRecord::first).chain(clear_elr).chain(note).collect())
     }
 
     /// Returns the record that deletes a broker's dynamic `cordoned.log.dirs`, if that is set.

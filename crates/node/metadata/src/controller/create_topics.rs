@@ -10,10 +10,13 @@ use protocol::generated::metadata::{MetadataRecord, ProducerIdsRecord, TopicReco
 use protocol::topic::METADATA_TOPIC;
 use protocol::{Collect, ErrorCode, Uuid};
 
+use super::configs::MIN_INSYNC_REPLICAS;
+use super::growth::note_short_topic;
+use super::replica_defaults::{AUTOMATIC_REPLICAS, FULL_FACTOR, FULL_MINIMUM};
 use super::topic_name::check_topic_name;
 use super::{
     ApiError, ConfigOperation, ConfigUpdate, Controller, Outcome, Random, check_record_count,
-    counts,
+    counts, place,
 };
 use crate::image::{ConfigResource, PartitionRegistration, is_reserved_directory};
 use crate::record::VersionedRecord;
@@ -26,17 +29,18 @@ pub(super) const PARTITIONS_PER_REQUEST_MAX: i64 = 10_000;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct TopicResult {
     pub name: String,
-    /// The new topic, or the reason why the topic was not created. The caller adds the topic's
-    /// configuration to the response, because the caller has the request and the key definitions.
+    /// The new topic, or the reason why the topic was not created.
     pub result: Result<CreatedTopic, ApiError>,
 }
 
 /// A topic that a CreateTopics request has created, or would have created without `validate_only`.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct CreatedTopic {
     pub topic_id: Uuid,
     pub partition_count: i32,
     pub replication_factor: i16,
+    /// The topic's own configuration, including a minimum ISR that the controller has added.
+    pub configs: BTreeMap<String, String>,
 }
 
 impl Controller<'_> {
@@ -82,7 +86,8 @@ impl Controller<'_> {
         random: &mut dyn Random,
     ) -> Result<(CreatedTopic, Vec<VersionedRecord>), ApiError> {
         self.check_new_name(&topic.name)?;
-        let config_records = self.new_topic_configs(topic)?;
+        let mut configs = requested_configs(topic)?;
+        let mut config_records = self.new_topic_configs(&topic.name, &configs)?;
         let mut partitions = if topic.assignments.is_empty() {
             self.placed_partitions(topic, random)?
         } else {
@@ -91,10 +96,21 @@ impl Controller<'_> {
         self.charge(partitions.len())?;
         let topic_id = restore.map_or_else(|| random.topic_id(), |restore| restore.topic_id);
         let replica_count = partitions.first().map_or(0, |each| each.replicas.len());
+        if topic.assignments.is_empty() && self.named_factor(topic).is_none() {
+            if replica_count < FULL_FACTOR {
+                config_records.extend(note_short_topic(&topic.name, topic_id));
+            } else if !configs.contains_key(MIN_INSYNC_REPLICAS)
+                && self.needs_own_minimum(&topic.name)
+            {
+                configs.insert(MIN_INSYNC_REPLICAS.to_owned(), FULL_MINIMUM.to_owned());
+                config_records = self.new_topic_configs(&topic.name, &configs)?;
+            }
+        }
         let created = CreatedTopic {
             topic_id,
             partition_count: i32::try_from(partitions.len()).unwrap_or(i32::MAX),
             replication_factor: i16::try_from(replica_count).unwrap_or(i16::MAX),
+            configs,
         };
         let name = topic.name.to_string();
         let topic_record = MetadataRecord::Topic(TopicRecord { name, topic_id });
@@ -162,33 +178,21 @@ impl Controller<'_> {
 
     fn new_topic_configs(
         &self,
-        topic: &CreatableTopic<'_>,
+        topic_name: &str,
+        values: &BTreeMap<String, String>,
     ) -> Result<Vec<VersionedRecord>, ApiError> {
-        let without = topic.configs.iter().filter(|config| config.value.is_none());
-        let without: Vec<&str> = without.map(|config| &*config.name).collect();
-        if !without.is_empty() {
-            let names = without.join(",");
-            let message = format!("Null value not supported for topic configs: {names}");
-            return Err(ApiError::new(ErrorCode::INVALID_CONFIG, message));
-        }
-        // If the request sets a key several times, the last value wins.
-        let values: BTreeMap<&str, &str> = topic
-            .configs
-            .iter()
-            .filter_map(|config| Some((&*config.name, config.value.as_deref()?)))
-            .collect_map();
         if values.is_empty() {
             return Ok(Vec::new());
         }
         let updates: Vec<ConfigUpdate> = values
-            .into_iter()
+            .iter()
             .map(|(name, value)| ConfigUpdate {
-                name: name.to_owned(),
+                name: name.clone(),
                 operation: ConfigOperation::Set,
-                value: Some(value.to_owned()),
+                value: Some(value.clone()),
             })
             .collect();
-        self.config_records(&ConfigResource::topic(&topic.name), &updates)
+        self.config_records(&ConfigResource::topic(topic_name), &updates)
     }
 
     fn placed_partitions(
@@ -196,15 +200,11 @@ impl Controller<'_> {
         topic: &CreatableTopic<'_>,
         random: &mut dyn Random,
     ) -> Result<Vec<PartitionRegistration>, ApiError> {
-        let replication_factor = match topic.replication_factor {
-            -1 => self.settings.replication_factor,
-            factor if factor > 0 => factor,
-            _ => {
-                let message =
-                    "Replication factor must be larger than 0, or -1 to use the default value.";
-                return Err(ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
-            }
-        };
+        if topic.replication_factor <= 0 && topic.replication_factor != -1 {
+            let message =
+                "Replication factor must be larger than 0, or -1 to use the default value.";
+            return Err(ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message));
+        }
         let partition_count = match topic.num_partitions {
             -1 => self.settings.partition_count,
             count if count > 0 => count,
@@ -213,14 +213,17 @@ impl Controller<'_> {
                 return Err(ApiError::new(ErrorCode::INVALID_PARTITIONS, message));
             }
         };
+        let (replication_factor, brokers) = match self.named_factor(topic) {
+            Some(factor) => (factor, self.usable_brokers()),
+            None => self.automatic_factor(&topic.name)?,
+        };
         let refused = |reason: &str| {
             let message =
                 format!("Unable to replicate the partition {replication_factor} time(s): {reason}");
             ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, message)
         };
-        let placements = self
-            .place(partition_count, replication_factor, random)
-            .map_err(|error| refused(error.message.as_deref().unwrap_or_default()))?;
+        let placements = place(brokers, partition_count, replication_factor, random)
+            .map_err(|reason| refused(&reason))?;
         let partitions = placements.into_iter().map(|replicas| {
             let nobody = "All brokers are currently fenced or in controlled shutdown.";
             let partition = self.new_partition(replicas);
@@ -277,4 +280,20 @@ impl Controller<'_> {
         let message = "Excessively large number of partitions per request.";
         Err(ApiError::new(ErrorCode::POLICY_VIOLATION, message))
     }
+}
+
+/// Returns the configuration that a request sets for a new topic. If the request sets a key several
+/// times, the last value wins.
+fn requested_configs(topic: &CreatableTopic<'_>) -> Result<BTreeMap<String, String>, ApiError> {
+    let without = topic.configs.iter().filter(|config| config.value.is_none());
+    let without: Vec<&str> = without.map(|config| &*config.name).collect();
+    if !without.is_empty() {
+        let names = without.join(",");
+        let message = format!("Null value not supported for topic configs: {names}");
+        return Err(ApiError::new(ErrorCode::INVALID_CONFIG, message));
+    }
+    let stored = topic.configs.iter().filter(|config| config.name != AUTOMATIC_REPLICAS);
+    Ok(stored
+        .filter_map(|config| Some((config.name.to_string(), config.value.as_deref()?.to_owned())))
+        .collect_map())
 }

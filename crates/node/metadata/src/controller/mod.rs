@@ -27,6 +27,7 @@ mod acls;
 mod activation;
 mod alter_partition;
 mod assign_directories;
+mod broker_history;
 mod brokers;
 mod client_quotas;
 mod config_operation;
@@ -37,6 +38,7 @@ mod damage_reports;
 mod delegation_tokens;
 mod delete_topics;
 mod elect_leaders;
+mod growth;
 mod leadership;
 mod liveness;
 mod log_reports;
@@ -46,6 +48,7 @@ mod producer_ids;
 mod reassign_partitions;
 mod reassignment;
 mod registration;
+mod replica_defaults;
 mod scram_credentials;
 mod topic_name;
 mod unclean_recovery;
@@ -66,11 +69,15 @@ pub use damage_reports::{DAMAGE_REPORT_INTERVAL_MS, DamageReports};
 pub use delegation_tokens::{NewToken, TokenController, TokenIndex};
 pub use delete_topics::{DeletionResult, TopicSelector};
 pub use elect_leaders::{ElectionKind, ElectionNeed, ElectionResult};
+pub use growth::GrowthStep;
 pub use liveness::{BrokerLiveness, BrokerSession, MISSED_BEATS, SessionRules};
 pub use log_reports::LogReports;
 pub use placement::{Random, UsableBroker, place};
 pub use producer_ids::ProducerIdBlock;
 pub use reassign_partitions::{OngoingReassignment, ReassignmentResult};
+pub use replica_defaults::{
+    AUTOMATIC_REPLICAS, Circumstances, ReplicaSettings, WAITING_FOR_BROKERS,
+};
 pub use scram_credentials::{ScramAlteration, ScramResult, UserScramAlteration};
 pub use topic_name::check_topic_name;
 pub use unclean_recovery::{RUNNING_REPLICA_WAIT_MS, Recovery};
@@ -82,6 +89,7 @@ use imbl::OrdMap;
 use protocol::ErrorCode;
 use protocol::generated::metadata::{MetadataRecord, NoOpRecord};
 
+use self::broker_history::BrokerHistory;
 use crate::features::MetadataVersion;
 use crate::image::{MetadataImage, MetadataReader, Provenance, ReplayError};
 use crate::record::VersionedRecord;
@@ -119,8 +127,7 @@ pub struct ControllerSettings {
     pub cluster_id: String,
     /// The default partition count of a new topic (`num.partitions`).
     pub partition_count: i32,
-    /// The default replication factor of a new topic (`default.replication.factor`).
-    pub replication_factor: i16,
+    pub replicas: ReplicaSettings,
     /// The time that an unclean recovery waits for the log reports of missing brokers
     /// (`klamm.unclean.recovery.timeout.ms`).
     pub unclean_recovery_timeout_ms: u64,
@@ -133,6 +140,7 @@ pub struct ControllerState {
     /// The offset of each broker's registration record. A broker is caught up once it has read the
     /// metadata log up to that offset.
     registration_offsets: OrdMap<i32, i64>,
+    history: BrokerHistory,
 }
 
 /// A read-only view of the controller's state, settings and other inputs. The methods that handle
@@ -144,6 +152,7 @@ pub struct Controller<'a> {
     rules: &'a dyn ConfigRules,
     mutations: Option<&'a dyn MutationQuota>,
     damage: Option<&'a DamageReports>,
+    circumstances: Circumstances,
 }
 
 /// The quota for creating and deleting partitions (KIP-599).
@@ -194,7 +203,7 @@ impl ControllerState {
         let end = reader.provenance().map_or(-1, |provenance| provenance.offset);
         let brokers = reader.latest().cluster().brokers();
         let registration_offsets = brokers.map(|broker| (broker.id, end)).collect();
-        Self { reader, registration_offsets }
+        Self { history: BrokerHistory::from_snapshot(&reader), reader, registration_offsets }
     }
 
     /// Applies the next record of the metadata log.
@@ -206,7 +215,9 @@ impl ControllerState {
         record: &MetadataRecord,
         provenance: Provenance,
     ) -> Result<(), ReplayError> {
+        let served_ms = self.history.served_ms_at(&self.reader, provenance);
         self.reader.replay(record, provenance)?;
+        self.history.replay(record, served_ms);
         match record {
             MetadataRecord::RegisterBroker(record) => {
                 self.registration_offsets.insert(record.broker_id, provenance.offset);
@@ -235,7 +246,13 @@ impl<'a> Controller<'a> {
         settings: &'a ControllerSettings,
         rules: &'a dyn ConfigRules,
     ) -> Self {
-        Self { state, settings, rules, mutations: None, damage: None }
+        let circumstances = Circumstances::default();
+        Self { state, settings, rules, mutations: None, damage: None, circumstances }
+    }
+
+    /// Returns this controller with the facts that the default replication factor depends on.
+    pub fn with_circumstances(self, circumstances: Circumstances) -> Self {
+        Self { circumstances, ..self }
     }
 
     /// Returns this controller with a quota for creating and deleting partitions.

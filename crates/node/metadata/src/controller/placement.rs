@@ -59,7 +59,7 @@ pub fn place<'a>(
     Ok((0..partition_count).map(|_| racks.next(replica_count, random)).collect())
 }
 
-impl Controller<'_> {
+impl<'a> Controller<'a> {
     /// Chooses the replicas of new partitions among the registered brokers.
     pub(super) fn place(
         &self,
@@ -67,6 +67,12 @@ impl Controller<'_> {
         replication_factor: i16,
         random: &mut dyn Random,
     ) -> Result<Vec<Vec<i32>>, ApiError> {
+        place(self.usable_brokers(), partition_count, replication_factor, random)
+            .map_err(|reason| ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, reason))
+    }
+
+    /// Returns the brokers that may get the replicas of a topic with a given replication factor.
+    pub(super) fn usable_brokers(&self) -> Vec<UsableBroker<'a>> {
         // A broker counts as leaving only while its controlled shutdown is in progress. A broker
         // that has finished shutting down is expected to return, so it gets replicas like any
         // fenced broker.
@@ -80,8 +86,7 @@ impl Controller<'_> {
             rack: broker.rack.as_deref(),
             is_fenced: broker.fenced,
         });
-        place(usable, partition_count, replication_factor, random)
-            .map_err(|reason| ApiError::new(ErrorCode::INVALID_REPLICATION_FACTOR, reason))
+        usable.collect()
     }
 }
 

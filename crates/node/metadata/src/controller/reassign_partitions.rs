@@ -181,7 +181,7 @@ impl Controller<'_> {
         }
     }
 
-    fn begin_reassignment(
+    pub(super) fn begin_reassignment(
         &self,
         topic: &Arc<TopicImage>,
         index: i32,

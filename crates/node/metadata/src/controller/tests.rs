@@ -36,6 +36,7 @@ mod elections;
 mod features;
 mod partitions;
 mod reassignments;
+mod replica_defaults;
 mod sessions;
 mod unclean_recovery;
 
@@ -103,7 +104,7 @@ impl Node {
                 node_id: 1,
                 cluster_id: "cluster".to_owned(),
                 partition_count: 1,
-                replication_factor: 1,
+                replicas: ReplicaSettings::default(),
                 unclean_recovery_timeout_ms: RECOVERY_TIMEOUT_MS,
             },
             random: Counter(0),

@@ -55,6 +55,13 @@ impl ConfigResource {
     pub fn all_brokers() -> Self {
         Self { kind: ResourceKind::BROKER, name: String::new() }
     }
+
+    /// Returns the resource in which Klamm's controller keeps notes for itself. No node has this
+    /// id, so Kafka and earlier releases store the values without applying or validating them, and
+    /// no request shows or changes the values.
+    pub fn controller_notes() -> Self {
+        Self::broker(-1)
+    }
 }
 
 impl ConfigsImage {

@@ -73,7 +73,7 @@ fn the_advice_of_a_refusal_leads_to_no_second_refusal() {
 #[test]
 fn presets_do_not_count_as_configured() {
     let plain = discovery("").unwrap();
-    assert_eq!((plain.id, plain.obstacle, plain.replication), (None, None, Vec::new()));
+    assert_eq!((plain.id, plain.obstacle, plain.needs_peers), (None, None, false));
     let leaving = discovery("KAFKA_CONTROLLER_QUORUM_AUTO_JOIN_ENABLE=false").unwrap();
     assert!(leaving.is_leaving && !plain.is_leaving);
     assert_eq!(plain.listeners, ["PLAINTEXT://:9092"]);

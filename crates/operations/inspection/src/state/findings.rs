@@ -76,6 +76,7 @@ pub fn findings(snapshot: &Snapshot, connection: &str) -> Vec<Finding> {
     findings.check_reassignments();
     findings.check_leaders();
     findings.check_schema_validation();
+    findings.found.extend(super::single_replicas::finding(&snapshot.topology, connection));
     findings.found.sort_by_key(|finding| finding.severity);
     findings.found
 }

@@ -7,6 +7,7 @@
 pub(crate) mod broker_findings;
 pub mod findings;
 mod log_dirs;
+mod single_replicas;
 mod snapshot;
 mod tier_usage;
 mod topology;

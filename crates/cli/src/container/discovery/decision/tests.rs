@@ -220,29 +220,6 @@ fn only_a_broker_without_an_id_stands_in_for_a_known_one() {
 }
 
 #[test]
-fn only_distinct_brokers_that_can_join_count_for_replication() {
-    let count = |own: &Member, members: &[Member]| {
-        let view = view(members, &[]);
-        match decide(&situation(own, Some(&view), SETTLE_TIME)) {
-            Decision::Start(start) => start.broker_count,
-            other => panic!("{other:?}"),
-        }
-    };
-    let own = empty(1);
-    for (other, added) in [
-        (empty(3), 1),
-        (without_id(empty(3)), 1),
-        (Member { id: own.id, ..empty(3) }, 0),
-        (Member { name: own.name.clone(), ..empty(3) }, 0),
-        (Member { obstacle: Some("why".to_owned()), ..empty(3) }, 0),
-    ] {
-        assert_eq!(count(&own, &[own.clone(), other.clone()]), 1 + added, "{other:?}");
-        assert_eq!(count(&own, &[ready(2, "A"), own.clone(), other]), 2 + added);
-    }
-    assert_eq!(count(&own, &[ready(2, "A"), ready(3, "B"), own.clone()]), 2);
-}
-
-#[test]
 fn a_timeout_of_zero_still_reads_a_running_zookeeper() {
     let (own, timeout) = (empty(2), Some(Duration::ZERO));
     let after = |time| outcome(&Situation { timeout, ..situation(&own, None, time) });

@@ -178,7 +178,24 @@ fn a_partition_counts_only_in_its_worst_condition() {
 #[test]
 fn one_replica_satisfies_a_larger_minimum_isr() {
     let single = PartitionState { leader: Some(1), replicas: vec![1], isr: vec![1] };
-    check(|snapshot| *state(snapshot, 1) = single, &[]);
+    check(|snapshot| *state(snapshot, 1) = single, &["single-replica-topics"]);
+}
+
+#[test]
+fn a_topic_with_one_replica_gets_a_command_that_fits_the_brokers() {
+    let mut topology = healthy().topology;
+    let single = PartitionState { leader: Some(1), replicas: vec![1], isr: vec![1] };
+    topology.partitions.insert(TopicPartition::new("a", 0), single.clone());
+    topology.partitions.insert(TopicPartition::new("b", 0), single);
+    let mut command_without = |id| {
+        topology.brokers.remove(&id);
+        crate::state::single_replicas::finding(&topology, "-b b1:9092")?.command
+    };
+    let command = |factor| {
+        let options = format!("--replication-factor {factor} --topic a,b --wait");
+        Some(format!("klamm reassign-partitions -b b1:9092 {options}"))
+    };
+    assert_eq!([4, 3, 2].map(&mut command_without), [command(3), command(2), None]);
 }
 
 #[test]
