@@ -44,8 +44,8 @@ impl Replicas {
         );
         let minimum = self.in_sync_min.map(|minimum| {
             format!(
-                "# The minimum ISR size for writes with acks=all. The cluster stores the value from\n\
-                 # its first start. To change it later, see docs/operate/replication.md\n\
+                "# The minimum ISR size for writes with acks=all. The cluster stores the value\n\
+                 # from its first start. To change it later, see docs/operate/replication.md\n\
                  min.insync.replicas={minimum}\n"
             )
         });

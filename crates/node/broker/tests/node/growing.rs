@@ -268,6 +268,7 @@ async fn committed_offsets_get_three_copies_although_the_controller_restarts() {
     assert_eq!(find_coordinator(&client).await, 1);
     commit_offset(&client, 7).await;
     controller.stop().await;
+    pass(SECOND).await;
     let _controller = machines.start(CONTROLLER, "").await.unwrap();
     let second = machines.start(2, KEYS).await.unwrap();
     pass(5 * SECOND).await;

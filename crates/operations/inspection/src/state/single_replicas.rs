@@ -13,7 +13,9 @@ const COMMAND_TOPICS_MAX: usize = 100;
 
 /// `connection` has the options that connect the suggested command to the cluster.
 pub(super) fn finding(topology: &Topology, connection: &str) -> Option<Finding> {
-    let single = topology.partitions.iter().filter(|(_, state)| state.replicas.len() == 1);
+    // An offline partition has a finding of its own, and cannot be copied.
+    let single = topology.partitions.iter();
+    let single = single.filter(|(_, state)| state.replicas.len() == 1 && state.leader.is_some());
     let partitions = Vec::from_iter(single.map(|(partition, _)| partition.clone()));
     let factor = topology.unfenced().count().min(3);
     if partitions.is_empty() || factor < 2 {
