@@ -1,4 +1,4 @@
-//! Checks the name of a topic, creates the topic, and waits for its metadata.
+//! Checks the name of a topic, and waits for its metadata.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,32 +7,9 @@ use protocol::ErrorCode;
 use protocol::topic::TopicName;
 use tokio::time::{sleep, timeout};
 
-use crate::admin::{Admin, NewTopic};
 use crate::backoff::RetryBackoff;
 use crate::cluster::{Cluster, Topic};
 use crate::error::{Error, ErrorKind, Result};
-
-/// A key for the configuration of a topic that is passed to [`create`]. The key lets Klamm's
-/// controller replace the topic's replication factor with one replica per broker, up to three.
-pub const AUTOMATIC_REPLICAS: &str = "klamm.automatic.replicas";
-
-/// Creates a topic. If the cluster rejects [`AUTOMATIC_REPLICAS`], as Kafka does, the topic is
-/// created without that key.
-///
-/// # Errors
-/// When the topic exists, or the cluster does not create it.
-pub async fn create(admin: &Admin, mut topic: NewTopic) -> Result<()> {
-    loop {
-        let outcomes = admin.create_topics(std::slice::from_ref(&topic)).await;
-        let result: Result<()> = outcomes.into_values().collect();
-        let code = result.as_ref().err().and_then(Error::code);
-        if code != Some(ErrorCode::INVALID_CONFIG)
-            || topic.configs.remove(AUTOMATIC_REPLICAS).is_none()
-        {
-            return result;
-        }
-    }
-}
 
 /// Checks a name without a request, with the error that Kafka's producer and consumer give.
 ///

@@ -85,6 +85,10 @@ pub struct PartitionDescription {
 }
 
 impl NewTopic {
+    /// A configuration key for [`Admin::create_topic`]. The key lets Klamm's controller replace the
+    /// topic's replication factor with one replica per broker, up to three.
+    pub const AUTOMATIC_REPLICAS: &str = "klamm.automatic.replicas";
+
     /// A topic whose replicas the controller places.
     pub fn new(name: impl Into<String>, partition_count: i32, replication_factor: i16) -> Self {
         Self {
@@ -151,6 +155,24 @@ impl Admin {
     #[must_use = "each item may have failed"]
     pub async fn create_topics(&self, topics: &[NewTopic]) -> Outcomes<String> {
         self.send_create_topics(topics, false).await
+    }
+
+    /// Creates one topic. If the cluster rejects [`NewTopic::AUTOMATIC_REPLICAS`], as Kafka does,
+    /// the topic is created without that key.
+    ///
+    /// # Errors
+    /// When the topic exists, or the cluster does not create it.
+    pub async fn create_topic(&self, mut topic: NewTopic) -> Result<()> {
+        loop {
+            let outcomes = self.create_topics(std::slice::from_ref(&topic)).await;
+            let result: Result<()> = outcomes.into_values().collect();
+            let code = result.as_ref().err().and_then(Error::code);
+            if code != Some(ErrorCode::INVALID_CONFIG)
+                || topic.configs.remove(NewTopic::AUTOMATIC_REPLICAS).is_none()
+            {
+                return result;
+            }
+        }
     }
 
     /// Checks whether [`Self::create_topics`] would succeed, and changes nothing.

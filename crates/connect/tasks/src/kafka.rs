@@ -66,7 +66,7 @@ pub(crate) async fn ensure_topic(admin: &Admin, topic: &NewTopic) -> client::Res
     if admin.describe_topics(&[&topic.name]).await.values().all(Result::is_ok) {
         return Ok(false);
     }
-    match client::topics::create(admin, topic.clone()).await {
+    match admin.create_topic(topic.clone()).await {
         Ok(()) => Ok(true),
         Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => Ok(false),
         Err(error) => Err(error),

@@ -229,14 +229,14 @@ async fn prepare(admin: &Admin, config: &RegistryConfig) -> client::Result<Check
         let mut topic = NewTopic::new(name, 1, factor).with_config("cleanup.policy", "compact");
         match config.replication_factor {
             // Only the controller knows of the brokers that are starting or restarting.
-            None => topic = topic.with_config(client::topics::AUTOMATIC_REPLICAS, "true"),
+            None => topic = topic.with_config(NewTopic::AUTOMATIC_REPLICAS, "true"),
             Some(wanted) if factor < wanted => warn!(
                 "creating topic {name} with only {factor} replica(s), since there are no more \
                  brokers"
             ),
             Some(_) => {}
         }
-        match client::topics::create(admin, topic).await {
+        match admin.create_topic(topic).await {
             Err(error) if error.code() != Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
                 return Err(error);
             }

@@ -1,12 +1,13 @@
 //! The defaults with which a distributed worker needs no configuration file.
 
-use client::topics::AUTOMATIC_REPLICAS;
+use client::admin::NewTopic;
 use connect_api::ConfigMap;
 
 /// The REST API of a worker without a configuration.
 pub const DEFAULT_URL: &str = "http://127.0.0.1:8083";
 /// The group of Kafka's sample `connect-distributed.properties`.
 const DEFAULT_GROUP: &str = "connect-cluster";
+const AUTOMATIC_REPLICAS: &str = NewTopic::AUTOMATIC_REPLICAS;
 const JSON_CONVERTER: &str = "org.apache.kafka.connect.json.JsonConverter";
 const STORES: [(&str, &str); 3] =
     [("config", "configs"), ("offset", "offsets"), ("status", "status")];
