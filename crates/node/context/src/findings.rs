@@ -96,13 +96,16 @@ impl Findings {
     }
 
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count
-    /// omits informational notes, and the findings about share groups and about the balancer.
+    /// omits informational notes, and the findings about groups and about the balancer.
     pub fn count(&self) -> usize {
-        use health_checks::{BALANCER_STALLED, DEAD_LETTERS_DROPPED, QUEUE_BLOCKED};
-        let is_own = |finding: &&Finding| {
-            ![QUEUE_BLOCKED, DEAD_LETTERS_DROPPED, BALANCER_STALLED].contains(&finding.check)
-                && finding.key() == KEY
-        };
+        const OMITTED: [&str; 5] = [
+            health_checks::QUEUE_BLOCKED,
+            health_checks::FAILING_JOBS,
+            health_checks::DEAD_LETTERS_DROPPED,
+            health_checks::IDLE_GROUPS_EXPIRED,
+            health_checks::BALANCER_STALLED,
+        ];
+        let is_own = |finding: &&Finding| !OMITTED.contains(&finding.check) && finding.key() == KEY;
         lock(&self.raised).values().filter(is_own).count()
     }
 

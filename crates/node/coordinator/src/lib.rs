@@ -53,8 +53,8 @@ mod waiter;
 pub use append::{Append, AppendId, TransactionMarker, TransactionPart};
 pub use groups::classic::state::GroupState;
 pub use groups::config::{
-    ConsumerGroupConfig, GroupConfig, GroupTimes, OwnGroupTimes, ShareGroupConfig,
-    StreamsGroupSettings,
+    ConsumerGroupConfig, GroupConfig, GroupTimes, OffsetSafeguards, OwnGroupTimes,
+    ShareGroupConfig, StreamsGroupSettings,
 };
 pub use groups::consumer::assignors::ServerAssignor;
 pub use groups::coordinator::Coordinator;

@@ -27,6 +27,11 @@ impl StepBudget {
 
     /// Counts a tombstone whose key has names of this size.
     pub(crate) const fn delete(&mut self, name_bytes: usize) {
+        self.write(name_bytes);
+    }
+
+    /// Counts a record with a small value, whose key has names of this size.
+    pub(crate) const fn write(&mut self, name_bytes: usize) {
         self.record_count += 1;
         self.record_bytes += name_bytes;
     }

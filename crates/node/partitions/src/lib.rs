@@ -202,6 +202,11 @@ impl Partitions {
         &self.shared.parts.logs
     }
 
+    /// Returns the source of the configuration that this node applies to each topic.
+    pub fn topic_configs(&self) -> &dyn context::effective_config::TopicConfigs {
+        &*self.shared.parts.topic_configs
+    }
+
     fn online(&self, id: TopicIdPartition) -> Option<Arc<LocalPartition>> {
         match self.table().get(id) {
             Some(Hosted::Online(partition)) => Some(Arc::clone(partition)),

@@ -15,12 +15,17 @@
 //! - A recreated topic does not get the offsets that were committed with the id of a deleted topic
 //!   of the same name. Up to version 9, Kafka returns such offsets if it could not delete them with
 //!   the topic.
+//! - A partition that this broker does not know may have been added to its topic just now, and the
+//!   group may be entitled to the offset 0 there. The broker therefore first catches up with the
+//!   controller's metadata. If it cannot, the group gets COORDINATOR_LOAD_IN_PROGRESS and retries.
+//!   Kafka responds that there is no offset, so the consumer skips the partition's records.
 //! - A partition that the request lists several times appears once in the response. Kafka repeats
 //!   the partition each time.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::future::ready;
 use std::sync::Arc;
+use std::time::Duration;
 
 use metadata::image::MetadataImage;
 use metadata::topic_names::CONSUMER_OFFSETS;
@@ -36,6 +41,7 @@ use protocol::generated::offset_fetch_response::{
 use protocol::generated::{OffsetFetchRequest, OffsetFetchResponse};
 use protocol::{ErrorCode, Uuid};
 use tokio::sync::oneshot::error::RecvError;
+use tokio::time::timeout;
 
 use super::coordinated::{ask, later};
 use super::leadership_check::LeadershipCheck;
@@ -48,6 +54,8 @@ const FIRST_WITH_GROUP_ERRORS: i16 = 2;
 const FIRST_WITH_BATCHES: i16 = 8;
 const FIRST_WITH_TOPIC_IDS: i16 = 10;
 const NO_OFFSET: i64 = -1;
+/// The longest wait for the controller's metadata. The connection's next requests wait meanwhile.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(2);
 
 type Group = OffsetFetchResponseGroup<'static>;
 type Topic = OffsetFetchResponseTopics<'static>;
@@ -75,7 +83,10 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
                      broker is the group coordinator";
         return Err(Unanswerable::Refused(cause.to_owned()));
     }
-    let asked = groups.into_iter().map(|group| ask_for(&broker, &call, group, require_stable));
+    let may_be_behind = groups.iter().any(|group| names_unknown_partition(&broker, &call, group))
+        && !Box::pin(catch_up(&broker)).await;
+    let asked = groups.into_iter();
+    let asked = asked.map(|group| ask_for(&broker, &call, group, require_stable, may_be_behind));
     let asked: Vec<Asked> = asked.collect();
     let (context, throttle_time_ms) = (call.context.clone(), call.throttle_time_ms());
     Ok(later(context.clone(), call.throttle, async move {
@@ -139,13 +150,43 @@ fn each_once(mut groups: Vec<OffsetFetchRequestGroup>) -> Vec<OffsetFetchRequest
     groups
 }
 
+/// Returns true if the group's offset depends on a partition that this broker does not know, in a
+/// topic that the broker knows and that the client may describe.
+fn names_unknown_partition(broker: &Broker, call: &Call, group: &OffsetFetchRequestGroup) -> bool {
+    let published = broker.metadata.current();
+    let topics = published.image.topics();
+    let may_describe =
+        |resource| broker.authorize_silently(&call.context, Operation::Describe, resource);
+    broker.groups.initializes_added_partitions()
+        && group.topics.iter().flatten().any(|asked| {
+            let known = topics.by_name(&asked.name).or_else(|| topics.by_id(asked.topic_id));
+            let last = asked.partition_indexes.iter().max();
+            known.zip(last).is_some_and(|(known, last)| {
+                usize::try_from(*last).is_ok_and(|last| last >= known.partitions.len())
+                    && may_describe(Resource::Group(&group.group_id))
+                    && may_describe(Resource::Topic(&known.name))
+            })
+        })
+}
+
+/// Waits until this broker has applied all metadata that is committed now. Returns false if the
+/// controller does not respond, or if the wait times out.
+async fn catch_up(broker: &Broker) -> bool {
+    let applied = async {
+        let end_offset = broker.controller.high_watermark().await.ok()?;
+        Some(broker.metadata.wait_until_applied(end_offset).await)
+    };
+    matches!(timeout(CATCH_UP_TIMEOUT, applied).await, Ok(Some(_)))
+}
+
 /// Authorizes a group and its requested topics, and requests the offsets of the authorized topics
-/// from the group's coordinator.
+/// from the group's coordinator. `may_be_behind` says that this broker has failed to catch up.
 fn ask_for(
     broker: &Broker,
     call: &Call,
     mut group: OffsetFetchRequestGroup,
     require_stable: bool,
+    may_be_behind: bool,
 ) -> Asked {
     let context = &call.context;
     let resource = Resource::Group(&group.group_id);
@@ -153,6 +194,8 @@ fn ask_for(
         Some(ErrorCode::GROUP_AUTHORIZATION_FAILED)
     } else if context.api_version < FIRST_KEPT_BY_GROUPS {
         Some(ErrorCode::UNSUPPORTED_VERSION)
+    } else if may_be_behind && names_unknown_partition(broker, call, &group) {
+        Some(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
     } else {
         None
     };

@@ -59,6 +59,12 @@ pub(super) const GROUP_KEYS: &[ConfigKey] = keys! {
         "Maximum number of members in a classic group.";
     "group.min.session.timeout.ms", Int, Is("6000"), Any, ReadOnly, Used,
         "Minimum session timeout that a member of a classic group may request.";
+    "klamm.offsets.initialize.added.partitions", Boolean, Is("true"), Any, ReadOnly, Used,
+        "Whether a group that reads a topic gets the committed offset 0 in partitions that are \
+         added to the topic. Otherwise auto.offset.reset applies to them, as in Kafka.";
+    "klamm.offsets.max.idle.groups", Int, Is("1000"), AtLeast(0), ReadOnly, Used,
+        "Maximum number of groups in each partition of __consumer_offsets whose offsets are kept \
+         after more than a week without use. Applies while offsets.retention.minutes is unset.";
     "offset.metadata.max.bytes", Int, Is("4096"), Any, ReadOnly, Used,
         "Maximum size of the metadata string of a committed offset.";
     "offsets.commit.timeout.ms", Int, Is("5000"), AtLeast(1), ReadOnly, Used,
@@ -68,7 +74,8 @@ pub(super) const GROUP_KEYS: &[ConfigKey] = keys! {
     "offsets.retention.check.interval.ms", Long, Is("600000"), AtLeast(1), ReadOnly, Used,
         "Interval between checks for expired offsets.";
     "offsets.retention.minutes", Int, Is("10080"), AtLeast(1), ReadOnly, Used,
-        "Retention time of committed offsets after their group becomes empty.";
+        "Retention time of committed offsets after their group becomes empty. If unset, an offset \
+         is kept as long as its topic keeps records, and at least for a week.";
     "offsets.topic.compression.codec", Int, Is("0"), Any, ReadOnly, Used,
         "Id of the compression codec for __consumer_offsets.";
     "offsets.topic.num.partitions", Int, Is("50"), AtLeast(1), ReadOnly, Used,

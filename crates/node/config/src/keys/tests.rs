@@ -123,6 +123,8 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.log.retention.keep.late.records",
             "klamm.metrics.listener",
             "klamm.metrics.names",
+            "klamm.offsets.initialize.added.partitions",
+            "klamm.offsets.max.idle.groups",
             "klamm.protocol.legacy",
             "klamm.quorum.anonymous.voters",
             "klamm.remote.storage.keep.orphans",

@@ -20,7 +20,9 @@ use net::request_connection::ResponseBytes;
 use net::request_context::{Principal, RequestContext};
 use protocol::api_key::Request;
 use protocol::generated::principal::DefaultPrincipalData;
-use protocol::generated::{EnvelopeRequest, EnvelopeResponse, RequestHeader, ResponseHeader};
+use protocol::generated::{
+    DescribeQuorumResponse, EnvelopeRequest, EnvelopeResponse, RequestHeader, ResponseHeader,
+};
 use protocol::ids::Offset;
 use protocol::wire::{EncodeError, Message, Reader, Writer};
 use protocol::{ApiKey, Backoff, ErrorCode, mutant};
@@ -195,6 +197,22 @@ impl ControllerChannel {
             Some(controller) => controller.ask(|_| request.clone()).await,
             None => self.send_as_node(request, version).await,
         }
+    }
+
+    /// Returns the end of the metadata that is committed now, according to the active controller.
+    ///
+    /// # Errors
+    /// Fails for the same reasons as [`Self::ask`], and if the controller rejects the request.
+    pub async fn high_watermark(&self) -> Result<Offset, ErrorCode> {
+        let response = self.ask_by_version(|_| remote::describe_quorum_request()).await?;
+        let response: DescribeQuorumResponse<'_> = response.decode()?;
+        let quorum = response.topics.first().and_then(|topic| topic.partitions.first());
+        let quorum = quorum.ok_or(response.error_code)?;
+        // A new controller has no high watermark at first.
+        if quorum.error_code != ErrorCode::NONE || quorum.high_watermark <= 0 {
+            return Err(ErrorCode::NOT_CONTROLLER);
+        }
+        Ok(Offset(quorum.high_watermark))
     }
 
     /// Opens the connection to a remote controller for an API in advance, so that the TLS and SASL

@@ -33,6 +33,17 @@ impl GroupConfig {
     pub(crate) const NEW_MEMBER_JOIN_TIMEOUT_MS: u64 = 5 * 60 * 1000;
 }
 
+/// The safeguards that keep a group from skipping records because it lacks an offset. The default
+/// value has none of them, like Kafka.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub struct OffsetSafeguards {
+    /// `klamm.offsets.initialize.added.partitions`.
+    pub initializes_added_partitions: bool,
+    /// `klamm.offsets.max.idle.groups`. With `None`, the retention of a topic does not extend the
+    /// retention of its offsets.
+    pub idle_group_count_max: Option<usize>,
+}
+
 /// The settings of consumer groups. Each field names its key.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ConsumerGroupConfig {

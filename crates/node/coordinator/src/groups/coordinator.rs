@@ -26,10 +26,13 @@ use protocol::wire::EncodeError;
 
 use crate::append::{Append, AppendId, TransactionPart, append_error_to_response_error};
 use crate::groups::classic::ClassicGroup;
-use crate::groups::config::{ConsumerGroupSettings, GroupConfig, ShareGroupConfig};
+use crate::groups::config::{
+    ConsumerGroupSettings, GroupConfig, OffsetSafeguards, ShareGroupConfig,
+};
 use crate::groups::events::{GroupEvents, PatternFailure};
 use crate::groups::history::Histories;
 use crate::groups::offsets::deleted_topics::TopicCleanup;
+use crate::groups::offsets::idle_groups::IdleGroups;
 use crate::groups::pending::{Continuation, ParkedResponse, PendingAppend, PendingAppends};
 use crate::groups::removed_member::{RemovalCause, RemovedMember};
 use crate::groups::replicated::offsets::OffsetKey;
@@ -40,7 +43,7 @@ use crate::groups::timer::Timer;
 use crate::groups::topic_partition::PartitionSet;
 use crate::groups::topics::Topics;
 use crate::life::Life;
-use crate::names::GroupId;
+use crate::names::{GroupId, TopicName};
 use crate::record::Record;
 use crate::timers::{TIMERS_AT_ONCE, Timers};
 
@@ -48,6 +51,7 @@ use crate::timers::{TIMERS_AT_ONCE, Timers};
 #[derive(Debug)]
 pub struct Coordinator {
     pub(crate) config: GroupConfig,
+    pub(crate) safeguards: OffsetSafeguards,
     life: Life,
     /// The time at which loading ended, in milliseconds since 1970.
     pub(crate) loaded_ms: i64,
@@ -70,6 +74,10 @@ pub struct Coordinator {
     pub(crate) timers: Timers<Timer>,
     /// The key at which the search for expired offsets continues; none between two searches.
     pub(crate) expiry_cursor: Option<OffsetKey>,
+    pub(crate) idle_groups: IdleGroups,
+    /// The topics whose groups may lack offsets for added partitions, each with the first group
+    /// that has not been examined.
+    pub(crate) grown_topics: BTreeMap<TopicName, GroupId>,
     /// Deleted topics that may still have offsets, oldest first.
     pub(crate) topic_cleanups: VecDeque<TopicCleanup>,
     pending: PendingAppends,
@@ -96,6 +104,7 @@ impl Coordinator {
     pub fn new(config: GroupConfig) -> Self {
         Self {
             config,
+            safeguards: OffsetSafeguards::default(),
             life: Life::Loading,
             loaded_ms: 0,
             uncommitted: ReplicatedState::default(),
@@ -112,6 +121,8 @@ impl Coordinator {
             histories: Histories::default(),
             timers: Timers::default(),
             expiry_cursor: None,
+            idle_groups: IdleGroups::default(),
+            grown_topics: BTreeMap::new(),
             topic_cleanups: VecDeque::new(),
             pending: PendingAppends::new(),
             commits_expired_ms: 0,
@@ -119,6 +130,11 @@ impl Coordinator {
             uncommitted_tail: None,
             effects: Effects::default(),
         }
+    }
+
+    /// Turns on safeguards of committed offsets. Call this before [`Self::on_loaded`].
+    pub const fn configure_offsets(&mut self, safeguards: OffsetSafeguards) {
+        self.safeguards = safeguards;
     }
 
     /// Replays one record of the log while it loads, with the producer id of its batch.
@@ -191,6 +207,7 @@ impl Coordinator {
         self.start_share_sessions(now);
         self.start_streams_sessions(now);
         self.schedule_offset_retention(now);
+        self.note_grown_topics(self.uncommitted.offsets.topics());
         self.take_effects()
     }
 
@@ -293,6 +310,10 @@ impl Coordinator {
                     self.continue_topic_cleanups(now);
                     break;
                 }
+                Timer::AddedPartitions => {
+                    self.continue_grown_topics(now);
+                    break;
+                }
                 Timer::PatternBackoff(..) | Timer::ShareStateChange(_) | Timer::InitialDelay(_) => {
                 }
             }
@@ -359,6 +380,10 @@ impl Coordinator {
 
     pub(crate) fn report_pattern_failure(&mut self, failure: PatternFailure) {
         self.effects.pattern_failures.push(failure);
+    }
+
+    pub(crate) fn report_surplus_group(&mut self, id: GroupId) {
+        self.effects.surplus_groups.push(id);
     }
 
     pub(crate) fn reply(&mut self, waiter: Waiter, response: Response) {

@@ -50,6 +50,8 @@ pub struct Effects {
     pub removed_members: Vec<RemovedMember>,
     /// Regular expressions to name in the log.
     pub pattern_failures: Vec<PatternFailure>,
+    /// The idle groups that were expired early, because there were too many.
+    pub surplus_groups: Vec<GroupId>,
 }
 
 #[derive(Debug, PartialEq)]

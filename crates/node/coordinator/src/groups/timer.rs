@@ -34,6 +34,8 @@ pub(crate) enum Timer {
     OffsetRetention,
     /// The next step of deleting the offsets of deleted topics.
     TopicCleanup,
+    /// The next step of committing offsets for added partitions.
+    AddedPartitions,
     /// The time in which a regular expression of a group is not refreshed again.
     PatternBackoff(GroupId, Arc<str>),
 }

@@ -1,4 +1,4 @@
-//! The topics of the cluster, as far as groups assign them.
+//! The topics of the cluster, as far as groups assign them and commit offsets for them.
 //!
 //! Not the job of this file: following the metadata. The caller gives a new value after each
 //! change. A clone shares its structure, so that all coordinators of a broker can have the same.
@@ -7,6 +7,7 @@ use imbl::OrdMap;
 use protocol::Uuid;
 use twox_hash::XxHash3_64;
 
+use crate::groups::replicated::unlike;
 use crate::groups::topic_partition::TopicIdPartition;
 use crate::names::TopicName;
 
@@ -25,7 +26,17 @@ pub struct Topics {
     /// Each topic with its part of the metadata hash of groups (KIP-1101).
     by_name: OrdMap<TopicName, (Topic, [u8; 8])>,
     names: OrdMap<Uuid, TopicName>,
+    /// The additions of partitions that this broker has seen since it started, oldest first.
+    growths: OrdMap<TopicName, Vec<Growth>>,
+    /// The longest time for which each topic keeps a record.
+    retentions_ms: OrdMap<TopicName, i64>,
     version: i64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+struct Growth {
+    wall_ms: i64,
+    partition_count_before: i32,
 }
 
 impl Topic {
@@ -46,6 +57,9 @@ impl Topics {
         let hash = topic_hash(name.as_str(), topic);
         if let Some((before, _)) = self.by_name.insert(name.clone(), (topic, hash)) {
             self.names.remove(&before.id);
+            if before.id != topic.id {
+                self.growths.remove(&name);
+            }
         }
         self.names.insert(topic.id, name);
         self.version = version;
@@ -56,7 +70,35 @@ impl Topics {
         if let Some((topic, _)) = self.by_name.remove(name) {
             self.names.remove(&topic.id);
         }
+        self.growths.remove(name);
+        self.retentions_ms.remove(name);
         self.version = version;
+    }
+
+    /// Records that partitions were added to a topic at the time `wall_ms`.
+    pub fn note_growth(&mut self, name: TopicName, partition_count_before: i32, wall_ms: i64) {
+        self.growths.entry(name).or_default().push(Growth { wall_ms, partition_count_before });
+    }
+
+    /// Sets the longest time for which a topic keeps a record; `i64::MAX` means forever.
+    pub fn set_retention(&mut self, name: TopicName, retention_ms: i64) {
+        self.retentions_ms.insert(name, retention_ms);
+    }
+
+    /// Returns 0 for an unknown topic.
+    pub(crate) fn retention_ms(&self, name: &str) -> i64 {
+        self.retentions_ms.get(name).copied().unwrap_or(0)
+    }
+
+    /// Returns the partition count that a topic had at the time `wall_ms`, or `None` if this broker
+    /// has not seen the topic grow since then.
+    pub(crate) fn former_partition_count(&self, name: &str, wall_ms: i64) -> Option<i32> {
+        let next = self.growths.get(name)?.iter().find(|growth| growth.wall_ms >= wall_ms)?;
+        Some(next.partition_count_before)
+    }
+
+    pub(crate) fn grown_since(&self, earlier: &Self) -> Vec<TopicName> {
+        unlike(&self.growths, &earlier.growths).cloned().collect()
     }
 
     pub(crate) const fn version(&self) -> i64 {

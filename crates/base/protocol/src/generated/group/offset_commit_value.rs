@@ -27,6 +27,10 @@ pub struct OffsetCommitValue {
     pub expire_timestamp: i64,
     /// Version 4; tag 0; dropped where the version lacks it.
     pub topic_id: Uuid,
+    /// Version 4; default -1; tag 19276; dropped where the version lacks it.
+    pub partition_count: i32,
+    /// Version 4; default -1; tag 19277; dropped where the version lacks it.
+    pub first_commit_timestamp: i64,
 }
 
 impl Default for OffsetCommitValue {
@@ -38,6 +42,8 @@ impl Default for OffsetCommitValue {
             commit_timestamp: 0,
             expire_timestamp: -1,
             topic_id: Uuid::ZERO,
+            partition_count: -1,
+            first_commit_timestamp: -1,
         }
     }
 }
@@ -57,12 +63,16 @@ impl Message<'_> for OffsetCommitValue {
             commit_timestamp: reader.i64()?,
             expire_timestamp: if version == 1 { reader.i64()? } else { -1 },
             topic_id: Uuid::ZERO,
+            partition_count: -1,
+            first_commit_timestamp: -1,
         };
         if flexible {
             let mut tagged_fields = reader.tagged_fields()?;
             while tagged_fields.next(reader, |tag, reader| {
                 match tag {
                     0 => decoded.topic_id = reader.uuid()?,
+                    19276 => decoded.partition_count = reader.i32()?,
+                    19277 => decoded.first_commit_timestamp = reader.i64()?,
                     _ => return Ok(false),
                 }
                 Ok(true)
@@ -84,10 +94,26 @@ impl Message<'_> for OffsetCommitValue {
             writer.put_i64(self.expire_timestamp);
         }
         if flexible {
-            writer.put_unsigned_varint(u32::from(!self.topic_id.is_zero()));
+            writer.put_unsigned_varint(
+                u32::from(!self.topic_id.is_zero())
+                    + u32::from(self.partition_count != -1)
+                    + u32::from(self.first_commit_timestamp != -1),
+            );
             if !self.topic_id.is_zero() {
                 writer.put_tagged_field(0, |writer| {
                     writer.put_uuid(self.topic_id);
+                    Ok(())
+                })?;
+            }
+            if self.partition_count != -1 {
+                writer.put_tagged_field(19276, |writer| {
+                    writer.put_i32(self.partition_count);
+                    Ok(())
+                })?;
+            }
+            if self.first_commit_timestamp != -1 {
+                writer.put_tagged_field(19277, |writer| {
+                    writer.put_i64(self.first_commit_timestamp);
                     Ok(())
                 })?;
             }

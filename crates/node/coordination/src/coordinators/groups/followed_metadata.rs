@@ -1,12 +1,15 @@
-//! The facts outside of their coordinators that consumer groups depend on: the topics that are
-//! assigned, the settings of all groups, and those that groups have of their own.
+//! The facts outside of their coordinators that consumer groups depend on: the topics with their
+//! retention, the settings of all groups, and those that groups have of their own.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
 use config::ConsumerGroupsConfig;
+use context::effective_config::TopicConfigs;
 use coordinator::{ConsumerGroupConfig, Coordinator, GroupId, OwnGroupTimes, Topic, Topics};
-use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind};
+use metadata::image::{ConfigResource, MetadataDelta, MetadataImage, ResourceKind, TopicImage};
+use protocol::topic::TopicName;
+use storage::config::LogConfig;
 
 use super::settings::consumer_groups;
 
@@ -41,21 +44,25 @@ impl FollowedMetadata {
         Some(FollowedChange { config: Some(consumer_groups(config)), ..FollowedChange::default() })
     }
 
-    /// Follows a change of the metadata; `version` is the offset behind it.
+    /// Follows a change of the metadata at the time `wall_ms`; `version` is the offset behind it.
     pub(super) fn apply(
         &mut self,
         delta: &MetadataDelta,
         image: &MetadataImage,
         version: i64,
+        configs: &dyn TopicConfigs,
+        wall_ms: i64,
     ) -> Option<FollowedChange> {
         let mut change = FollowedChange::default();
         for topic in &delta.topics {
             match (&topic.before, &topic.after) {
-                (_, Some(after)) => {
-                    let partition_count = i32::try_from(after.partitions.len());
-                    let partition_count = partition_count.unwrap_or(i32::MAX);
-                    let topic = Topic { id: after.id, partition_count };
+                (before, Some(after)) => {
+                    let topic = Topic { id: after.id, partition_count: partition_count(after) };
                     self.topics.put((*after.name).into(), topic, version);
+                    let count_before = before.as_deref().map(partition_count);
+                    if let Some(count) = count_before.filter(|it| *it < topic.partition_count) {
+                        self.topics.note_growth((*after.name).into(), count, wall_ms);
+                    }
                 }
                 // Another topic may have got its name in the same step.
                 (Some(before), None) if image.topics().by_name(&before.name).is_none() => {
@@ -64,7 +71,14 @@ impl FollowedMetadata {
                 _ => {}
             }
         }
-        if !delta.topics.is_empty() {
+        let reconfigured = reconfigured_topics(delta, image);
+        for topic in &reconfigured {
+            // The retention of a topic with an illegal name is unknown, so its offsets are kept.
+            let config = topic.name.parse::<TopicName>().map(|name| configs.of_topic(&name, image));
+            let retention_ms = config.map_or(i64::MAX, |config| longest_retention_ms(&config.log));
+            self.topics.set_retention((*topic.name).into(), retention_ms);
+        }
+        if !delta.topics.is_empty() || !reconfigured.is_empty() {
             change.topics = Some(self.topics.clone());
         }
         let groups = delta.configs.iter().filter(|it| it.kind == ResourceKind::GROUP);
@@ -101,6 +115,31 @@ impl FollowedChange {
             coordinator.configure_consumer_group(id, times);
         }
     }
+}
+
+fn partition_count(topic: &TopicImage) -> i32 {
+    i32::try_from(topic.partitions.len()).unwrap_or(i32::MAX)
+}
+
+/// Returns the topics that are new, or whose configuration may have changed.
+fn reconfigured_topics<'a>(
+    delta: &'a MetadataDelta,
+    image: &'a MetadataImage,
+) -> Vec<&'a TopicImage> {
+    if delta.configs.iter().any(|resource| resource.kind == ResourceKind::BROKER) {
+        return image.topics().iter().map(|topic| &**topic).collect();
+    }
+    let created = delta.topics.iter().filter(|change| change.before.is_none());
+    let altered = delta.configs.iter().filter(|resource| resource.kind == ResourceKind::TOPIC);
+    let altered = altered.filter_map(|resource| image.topics().by_name(&resource.name));
+    created.filter_map(|change| change.after.as_ref()).chain(altered).map(|it| &**it).collect()
+}
+
+/// Returns the longest time for which a log keeps a record. Retention deletes whole segments, so
+/// the first record of a segment stays until the last record has expired.
+fn longest_retention_ms(log: &LogConfig) -> i64 {
+    let retention_ms = log.retention_ms.filter(|_| log.delete);
+    retention_ms.map_or(i64::MAX, |retention_ms| retention_ms.saturating_add(log.segment_ms))
 }
 
 /// The settings that a group has of its own. They were checked when they were set, but this node

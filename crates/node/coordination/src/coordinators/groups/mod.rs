@@ -15,6 +15,7 @@ mod gauges;
 mod removed_members;
 mod settings;
 mod shard;
+mod surplus_groups;
 
 #[cfg(test)]
 mod tests;
@@ -37,6 +38,7 @@ use followed_metadata::{FollowedChange, FollowedMetadata};
 use gauges::{EventCounters, LastCounts};
 use partitions::{AppliedReplicas, Partitions};
 use shard::GroupShard;
+use surplus_groups::SurplusGroups;
 
 pub(crate) use settings::GroupsSettings;
 
@@ -46,6 +48,7 @@ pub struct Groups {
     environment: Environment,
     runtime: CoordinatorRuntime<GroupShard, LastCounts>,
     events: Arc<EventCounters>,
+    surplus_groups: Arc<SurplusGroups>,
     /// Locked while a change is sent and while shards start, so that no shard misses a change.
     followed: Mutex<FollowedMetadata>,
 }
@@ -65,6 +68,7 @@ impl Groups {
         };
         Self {
             followed: Mutex::new(FollowedMetadata::new(settings.consumer_groups.clone())),
+            surplus_groups: Arc::new(SurplusGroups::new(settings.broker_id, environment.clone())),
             settings,
             runtime: CoordinatorRuntime::new(runtime, environment.clone()),
             environment,
@@ -89,15 +93,17 @@ impl Groups {
         version: Offset,
     ) {
         let mut followed = lock(&self.followed);
-        self.forward_change(followed.apply(delta, image, version.0));
+        let (configs, wall_ms) = (partitions.topic_configs(), self.environment.clock.now().wall_ms);
+        self.forward_change(followed.apply(delta, image, version.0, configs, wall_ms));
         self.runtime.apply(applied, delta, image, partitions, |commands| {
             let mut coordinator = Coordinator::new(self.settings.group.clone());
+            coordinator.configure_offsets(self.settings.safeguards);
             coordinator.configure_share_groups(self.settings.share_groups);
             coordinator.configure_streams_groups(self.settings.streams_session_ms_max);
             followed.begin(&mut coordinator);
             // The receiver belongs to the task that is about to start.
             let _ = commands.send(Command::KeepOffsetsOf(image.topics().clone()));
-            GroupShard::new(coordinator, Arc::clone(&self.events))
+            self.shard(coordinator)
         });
         self.forward_deletions(delta);
     }
@@ -115,6 +121,11 @@ impl Groups {
     /// Whether `group.coordinator.rebalance.protocols` has `consumer`.
     pub fn serves_consumer_groups(&self) -> bool {
         self.settings.consumer_groups.is_served
+    }
+
+    /// Whether groups get the offset 0 in partitions that are added to their topics.
+    pub fn initializes_added_partitions(&self) -> bool {
+        self.settings.safeguards.initializes_added_partitions
     }
 
     pub fn led_partitions(&self) -> Vec<i32> {
@@ -162,12 +173,15 @@ impl Groups {
     /// Without a shard here, an unloaded one responds: it knows where each response has its error.
     fn send(&self, partition: i32, command: Command) {
         if let Err(command) = self.runtime.send(partition, command) {
-            let coordinator = Coordinator::new(self.settings.group.clone());
-            let mut unloaded = GroupShard::new(coordinator, Arc::clone(&self.events));
+            let mut unloaded = self.shard(Coordinator::new(self.settings.group.clone()));
             let now = self.environment.clock.now();
             unloaded.on_event(now, ShardEvent::Unloaded);
             unloaded.execute(now, command);
         }
+    }
+
+    fn shard(&self, coordinator: Coordinator) -> GroupShard {
+        GroupShard::new(coordinator, Arc::clone(&self.events), Arc::clone(&self.surplus_groups))
     }
 
     fn forward_change(&self, change: Option<FollowedChange>) {

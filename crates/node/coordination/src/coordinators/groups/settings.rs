@@ -1,11 +1,14 @@
 //! The settings of a node's coordinators, under Kafka's keys. Reading and checking the keys is the
 //! job of `config`.
 
-use coordinator::{ConsumerGroupConfig, GroupConfig, GroupTimes, ServerAssignor, ShareGroupConfig};
+use coordinator::{
+    ConsumerGroupConfig, GroupConfig, GroupTimes, OffsetSafeguards, ServerAssignor,
+    ShareGroupConfig,
+};
 use protocol::compression::Compression;
 use protocol::ids::BrokerId;
 
-use config::{BrokerConfig, ConsumerGroupsConfig};
+use config::{BrokerConfig, ConsumerGroupsConfig, OffsetSafeguardsConfig};
 
 /// The settings of the coordinators. Each field names its key.
 #[derive(Debug, Clone)]
@@ -19,6 +22,7 @@ pub struct GroupsSettings {
     /// `offsets.load.buffer.size`: the size of one read of the log, and one batch at least.
     pub load_buffer_bytes: usize,
     pub group: GroupConfig,
+    pub safeguards: OffsetSafeguards,
     pub share_groups: ShareGroupConfig,
     /// `group.streams.max.session.timeout.ms`.
     pub streams_session_ms_max: u64,
@@ -30,12 +34,15 @@ impl From<&BrokerConfig> for GroupsSettings {
     fn from(config: &BrokerConfig) -> Self {
         let (groups, topic) = (&config.groups, &config.internal_topics.offsets);
         let retention_check_interval_ms = groups.offsets_retention_check_interval_ms;
+        let OffsetSafeguardsConfig { initializes_added_partitions, idle_group_count_max } =
+            config.into();
         Self {
             broker_id: config.node.id,
             offsets_topic_partition_count: topic.partition_count,
             compression: Compression::with_default_level(topic.codec),
             load_buffer_bytes: groups.load_buffer_bytes as usize,
             consumer_groups: groups.consumer.clone(),
+            safeguards: OffsetSafeguards { initializes_added_partitions, idle_group_count_max },
             share_groups: ShareGroupConfig {
                 size_max: groups.share.members_max,
                 session_timeout_ms_max: groups.share.session_timeout_ms_max().unsigned_abs().into(),

@@ -18,6 +18,7 @@ use tracing::warn;
 use super::command::Command;
 use super::gauges::EventCounters;
 use super::removed_members;
+use super::surplus_groups::SurplusGroups;
 use crate::coordinators::runtime::{CoordinatorShard, Replays, ShardAppend, ShardEvent, Waiters};
 use metadata::topic_names::CONSUMER_OFFSETS;
 
@@ -25,17 +26,23 @@ pub(super) struct GroupShard {
     coordinator: Coordinator,
     waiters: Waiters<Response>,
     events: Arc<EventCounters>,
+    surplus_groups: Arc<SurplusGroups>,
 }
 
 impl GroupShard {
-    pub(super) const fn new(coordinator: Coordinator, events: Arc<EventCounters>) -> Self {
-        Self { coordinator, waiters: Waiters::new(), events }
+    pub(super) const fn new(
+        coordinator: Coordinator,
+        events: Arc<EventCounters>,
+        surplus_groups: Arc<SurplusGroups>,
+    ) -> Self {
+        Self { coordinator, waiters: Waiters::new(), events, surplus_groups }
     }
 
     /// Sends responses, counts and logs; returns the appends.
     fn dispatch(&mut self, effects: Effects) -> Vec<ShardAppend> {
         self.events.add(effects.events);
         removed_members::log(&effects.removed_members);
+        self.surplus_groups.report(&effects.surplus_groups);
         effects.pattern_failures.iter().for_each(log_pattern_failure);
         for Completed { waiter, response } in effects.completed {
             self.waiters.respond(waiter, response);

@@ -63,6 +63,7 @@ impl Coordinator {
     ) {
         let id = GroupId::from(request.group_id.as_str());
         let response = Response::CommitOffsets(self.commit_response(request));
+        self.commit_added_partitions(now, &id, request.topics.iter().map(|it| it.name.as_str()));
         let records = self.commit_records(now, &id, request);
         self.events().committed_offsets += records.as_ref().map_or(0, Vec::len) as u64;
         if !self.groups.contains_key(&id) && self.uncommitted.modern_group(id.as_str()).is_none() {
@@ -125,6 +126,7 @@ impl Coordinator {
         let mut records = Vec::new();
         for topic in &request.topics {
             let name = topic.name.as_str().into();
+            let partition_count = self.stored_partition_count(&topic.name);
             for partition in &topic.partitions {
                 if self.is_metadata_too_large(partition) {
                     continue;
@@ -134,7 +136,11 @@ impl Coordinator {
                     topic: Clone::clone(&name),
                     partition: partition.partition_index,
                 };
-                let value = to_record(now, partition, topic.topic_id, expire_timestamp);
+                let value = OffsetCommitValue {
+                    partition_count,
+                    first_commit_timestamp: self.stored_first_commit_ms(&key),
+                    ..to_record(now, partition, topic.topic_id, expire_timestamp)
+                };
                 records.push(Record::offset_commit(&key, value)?);
             }
         }
@@ -213,5 +219,6 @@ fn to_record(
         },
         expire_timestamp,
         topic_id,
+        ..OffsetCommitValue::default()
     }
 }

@@ -31,10 +31,13 @@ impl Coordinator {
         match self.check_delete_offsets(&id) {
             Err(error) => response.error_code = error,
             Ok(()) => {
+                let names = request.topics.iter().map(|topic| topic.name.as_str());
+                self.commit_added_partitions(now, &id, names);
                 for topic in &request.topics {
                     let deleted = self.delete_offsets_of_topic(&id, topic, &mut keys);
                     response.topics.push(deleted);
                 }
+                self.preserve_partition_counts(now, &keys);
             }
         }
         let parked = vec![(caller.waiter(), Response::DeleteOffsets(response))];

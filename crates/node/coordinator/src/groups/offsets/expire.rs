@@ -7,6 +7,10 @@
 //! A search goes through the groups in the order of their ids, in bounded steps with one append
 //! each.
 //!
+//! Departs from Kafka unless `offsets.retention.minutes` is set: an offset is also kept as long as
+//! its topic keeps records, because the group would skip those records without the offset.
+//! `idle_groups` limits the number of groups that are kept for this reason.
+//!
 //! Departs from Kafka for consumer groups (KIP-848): there the time starts with the commit, and a
 //! group that has had nothing to commit for long loses its offsets as soon as it stops.
 
@@ -14,6 +18,7 @@ use std::ops::Bound;
 
 use protocol::time::Now;
 
+use super::idle_groups::CommitSpan;
 use crate::groups::classic::ClassicGroup;
 use crate::groups::classic::state::GroupState;
 use crate::groups::coordinator::Coordinator;
@@ -35,6 +40,10 @@ struct Expired {
     groups: Vec<GroupId>,
     /// Those of them that are deleted.
     deleted_groups: Vec<GroupId>,
+    /// Those of the deleted groups that exceed the limit of idle groups.
+    surplus_groups: Vec<GroupId>,
+    /// The idle groups that are kept.
+    idle_groups: Vec<(GroupId, CommitSpan)>,
 }
 
 /// A group whose offsets can expire.
@@ -58,7 +67,9 @@ impl Coordinator {
             next = rest.or_else(|| self.first_group(Bound::Excluded(&first.group)));
         }
         self.expiry_cursor = next;
-        if self.expiry_cursor.is_some() {
+        self.idle_groups.keep(expired.idle_groups);
+        let count_max = self.safeguards.idle_group_count_max.unwrap_or(usize::MAX);
+        if self.expiry_cursor.is_some() || self.idle_groups.end_search(count_max) {
             self.schedule(now, Timer::OffsetRetention, 0);
         } else {
             self.schedule_offset_retention(now);
@@ -67,6 +78,7 @@ impl Coordinator {
             self.forget_group(id);
             self.histories.remove(id);
         }
+        expired.surplus_groups.into_iter().for_each(|id| self.report_surplus_group(id));
         if !expired.tombstones.is_empty() {
             self.events().expired_offsets += expired.offset_count;
             let (groups, tombstones) = (expired.groups, Ok(expired.tombstones));
@@ -93,6 +105,9 @@ impl Coordinator {
         expired.budget.visit();
         let group = self.expiring_group(id)?;
         let empty_since_ms = group.empty_since_ms(self.loaded_ms);
+        let idle_span = self.idle_span(now, id, &group);
+        let is_surplus = idle_span.is_some() && self.idle_groups.is_surplus(id);
+        let follows_topics = self.safeguards.idle_group_count_max.is_some() && !is_surplus;
         let mut has_offsets = offsets.open_of_group(id).next().is_some()
             || offsets.of_group(id).next().is_some_and(|(key, _)| key < first);
         for (key, offset) in offsets.of_group_from(first.clone()) {
@@ -100,7 +115,9 @@ impl Coordinator {
                 return Some(key.clone());
             }
             expired.budget.visit();
-            let is_expired = self.is_past_retention(now, empty_since_ms, offset)
+            let topic_ms =
+                if follows_topics { self.topics.retention_ms(key.topic.as_str()) } else { 0 };
+            let is_expired = self.is_past_retention(now, empty_since_ms, offset, topic_ms)
                 && group.may_expire(key.topic.as_str())
                 && !offsets.is_unstable(key);
             if is_expired && let Ok(tombstone) = Record::offset_tombstone(key) {
@@ -114,8 +131,23 @@ impl Coordinator {
         if !has_offsets && group.is_empty() {
             expired.add(id, self.append_group_tombstones(id, Vec::new()).unwrap_or_default());
             expired.deleted_groups.push(id.clone());
+            expired.surplus_groups.extend(is_surplus.then(|| id.clone()));
+        } else if let Some(span) = idle_span {
+            expired.idle_groups.push((id.clone(), span));
         }
         None
+    }
+
+    /// Returns the span of a group's commits, if only the retention of its topics can keep the
+    /// group from expiring.
+    fn idle_span(&self, now: Now, id: &GroupId, group: &ExpiringGroup<'_>) -> Option<CommitSpan> {
+        self.safeguards.idle_group_count_max?;
+        let (offsets, since_ms) = (&self.uncommitted.offsets, group.empty_since_ms(self.loaded_ms));
+        let committed = || offsets.of_group(id).map(|(_, offset)| offset);
+        let is_idle = group.is_empty()
+            && offsets.open_of_group(id).next().is_none()
+            && committed().all(|offset| self.is_past_retention(now, since_ms, offset, 0));
+        is_idle.then(|| CommitSpan::of(committed()))?
     }
 
     /// Share groups have no committed offsets, and do not expire.
@@ -127,11 +159,13 @@ impl Coordinator {
         (group.group_type() != ModernGroupType::Share).then_some(ExpiringGroup::Modern(group))
     }
 
+    /// The retention is `offsets.retention.minutes` or `topic_ms`, whichever is longer.
     fn is_past_retention(
         &self,
         now: Now,
         empty_since_ms: Option<i64>,
         offset: &CommittedOffset,
+        topic_ms: i64,
     ) -> bool {
         if let Some(expire_timestamp_ms) = offset.expire_timestamp_ms {
             return now.wall_ms >= expire_timestamp_ms;
@@ -139,7 +173,7 @@ impl Coordinator {
         // Kafka expires an offset also when it was committed after the last member had left, by a
         // reset or a consumer without a group protocol.
         let since_ms = offset.commit_timestamp_ms.max(empty_since_ms.unwrap_or(i64::MIN));
-        now.wall_ms.saturating_sub(since_ms) >= self.config.offsets_retention_ms
+        now.wall_ms.saturating_sub(since_ms) >= self.config.offsets_retention_ms.max(topic_ms)
     }
 }
 

@@ -9,7 +9,7 @@ use protocol::generated::offset_fetch_request::{
 use protocol::generated::offset_fetch_response::{
     OffsetFetchResponseGroup, OffsetFetchResponsePartitions, OffsetFetchResponseTopics,
 };
-use protocol::{ErrorCode, mutant};
+use protocol::{ErrorCode, Uuid, mutant};
 
 use protocol::time::Now;
 
@@ -17,7 +17,7 @@ use crate::groups::coordinator::Coordinator;
 use crate::groups::replicated::ReplicatedState;
 use crate::groups::replicated::offsets::{CommittedOffset, OffsetKey};
 use crate::groups::response::{Caller, Effects, Response};
-use crate::names::GroupId;
+use crate::names::{GroupId, TopicName};
 
 impl Coordinator {
     /// The committed offsets of a group; without topics all of them, with the ids of the topics
@@ -66,7 +66,7 @@ impl Coordinator {
             response.error_code = error;
             return response;
         }
-        let fetch = Fetch { view, group, require_stable };
+        let fetch = Fetch { coordinator: self, view, group, require_stable };
         response.topics = match &request.topics {
             Some(topics) => topics.iter().map(|topic| fetch.topic(topic)).collect(),
             None => fetch.all_topics(),
@@ -76,6 +76,7 @@ impl Coordinator {
 }
 
 struct Fetch<'a> {
+    coordinator: &'a Coordinator,
     view: &'a ReplicatedState,
     group: GroupId,
     require_stable: bool,
@@ -84,7 +85,12 @@ struct Fetch<'a> {
 impl Fetch<'_> {
     fn topic(&self, topic: &OffsetFetchRequestTopics) -> OffsetFetchResponseTopics<'static> {
         let name = topic.name.as_str().into();
+        let added = self.coordinator.added_partitions(self.view, &self.group, &name);
+        let added = added.filter(|it| topic.topic_id.is_zero() || topic.topic_id == it.topic.id);
         let partitions = topic.partition_indexes.iter().map(|partition| {
+            if added.as_ref().is_some_and(|added| added.indexes.contains(partition)) {
+                return self.added_partition(&name, *partition);
+            }
             let key = OffsetKey {
                 group: self.group.clone(),
                 topic: Clone::clone(&name),
@@ -109,21 +115,43 @@ impl Fetch<'_> {
 
     fn all_topics(&self) -> Vec<OffsetFetchResponseTopics<'static>> {
         let mut topics: Vec<OffsetFetchResponseTopics<'static>> = Vec::new();
-        for (key, offset) in self.view.offsets.of_group(&self.group) {
-            let partition = self.partition(key, Some(offset));
-            let topic_id = offset.topic_id;
-            match topics.last_mut() {
-                Some(topic) if topic.name == key.topic.as_str() && topic.topic_id == topic_id => {
-                    topic.partitions.push(partition);
+        let mut push = |name: &TopicName, topic_id: Uuid, partition| match topics.last_mut() {
+            Some(topic) if topic.name == name.as_str() && topic.topic_id == topic_id => {
+                topic.partitions.push(partition);
+            }
+            _ => topics.push(OffsetFetchResponseTopics {
+                name: name.as_str().to_owned().into(),
+                topic_id,
+                partitions: vec![partition],
+            }),
+        };
+        let mut offsets = self.view.offsets.of_group(&self.group).peekable();
+        while let Some((key, offset)) = offsets.next() {
+            let name = &key.topic;
+            push(name, offset.topic_id, self.partition(key, Some(offset)));
+            if offsets.peek().is_none_or(|(next, _)| next.topic != *name)
+                && let Some(added) = self.coordinator.added_partitions(self.view, &self.group, name)
+            {
+                for partition in added.indexes {
+                    push(name, added.topic.id, self.added_partition(name, partition));
                 }
-                _ => topics.push(OffsetFetchResponseTopics {
-                    name: key.topic.as_str().to_owned().into(),
-                    topic_id,
-                    partitions: vec![partition],
-                }),
             }
         }
         topics
+    }
+
+    /// Returns the offset that the coordinator is about to commit for an added partition.
+    fn added_partition(
+        &self,
+        topic: &TopicName,
+        partition: i32,
+    ) -> OffsetFetchResponsePartitions<'static> {
+        let key = OffsetKey { group: self.group.clone(), topic: topic.clone(), partition };
+        let mut response = self.partition(&key, None);
+        if response.error_code == ErrorCode::NONE {
+            response.committed_offset = 0;
+        }
+        response
     }
 
     fn partition(

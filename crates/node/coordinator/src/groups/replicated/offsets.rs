@@ -40,6 +40,12 @@ pub struct CommittedOffset {
     pub expire_timestamp_ms: Option<i64>,
     /// Id of the topic; zero if it was not known.
     pub topic_id: Uuid,
+    /// The partitions below this number existed at the commit. Only Klamm stores the number, and a
+    /// group can skip the records of an added partition without it.
+    pub partition_count: Option<i32>,
+    /// The time of the group's first known commit for this partition, in milliseconds since 1970.
+    /// It only decides which idle groups expire first.
+    pub first_commit_timestamp_ms: i64,
     /// Counts the replayed offsets. At the end of a transaction the later record wins.
     order: u64,
 }
@@ -144,15 +150,41 @@ impl Offsets {
         self.committed.range(first..).take_while(move |(key, _)| key.group == group)
     }
 
+    /// The committed offsets of a group in one topic, in the order of the partitions.
+    pub(crate) fn of_group_in<'a>(
+        &'a self,
+        group: &GroupId,
+        topic: &TopicName,
+    ) -> impl DoubleEndedIterator<Item = (&'a OffsetKey, &'a CommittedOffset)> + use<'a> {
+        let key = |partition| OffsetKey { group: group.clone(), topic: topic.clone(), partition };
+        self.committed.range(key(i32::MIN)..=key(i32::MAX))
+    }
+
+    /// The topics that have offsets.
+    pub(crate) fn topics(&self) -> Vec<TopicName> {
+        let mut topics = Vec::from_iter(self.groups_by_topic.iter().map(|(topic, _)| topic));
+        topics.dedup();
+        topics.into_iter().cloned().collect()
+    }
+
+    /// The groups that have offsets of a topic, from the group `first` on.
+    pub(crate) fn groups_of_topic_from(
+        &self,
+        topic: TopicName,
+        first: GroupId,
+    ) -> impl Iterator<Item = &GroupId> {
+        let groups = self.groups_by_topic.range((topic.clone(), first)..);
+        groups.take_while(move |(name, _)| *name == topic).map(|(_, group)| group)
+    }
+
     /// The keys of a key's topic in all groups, committed or in a transaction, from that key on.
     pub(crate) fn of_topic_from(&self, first: OffsetKey) -> impl Iterator<Item = &OffsetKey> {
-        let topic = first.topic.clone();
-        let groups = self.groups_by_topic.range((topic.clone(), first.group.clone())..);
-        groups.take_while(move |(name, _)| *name == topic).flat_map(move |(topic, group)| {
+        let groups = self.groups_of_topic_from(first.topic.clone(), first.group.clone());
+        groups.flat_map(move |group| {
             let partition = if *group == first.group { first.partition } else { i32::MIN };
             self.partitions_from(OffsetKey {
                 group: group.clone(),
-                topic: topic.clone(),
+                topic: first.topic.clone(),
                 partition,
             })
         })
@@ -259,6 +291,11 @@ impl From<OffsetCommitValue> for CommittedOffset {
             commit_timestamp_ms: value.commit_timestamp,
             expire_timestamp_ms,
             topic_id: value.topic_id,
+            partition_count: Some(value.partition_count).filter(|count| *count >= 0),
+            first_commit_timestamp_ms: match value.first_commit_timestamp {
+                -1 => value.commit_timestamp,
+                timestamp_ms => timestamp_ms,
+            },
             order: 0,
         }
     }

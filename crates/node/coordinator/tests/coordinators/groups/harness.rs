@@ -89,7 +89,10 @@ impl Harness {
     }
 
     pub(crate) fn load_at(config: GroupConfig, log: &[Record], now: Now) -> Self {
-        let mut coordinator = Coordinator::new(config);
+        Self::load_into(Coordinator::new(config), log, now)
+    }
+
+    pub(crate) fn load_into(mut coordinator: Coordinator, log: &[Record], now: Now) -> Self {
         for record in log {
             coordinator.replay(record, ProducerId::NONE).unwrap();
         }

@@ -1,10 +1,12 @@
 //! The group coordinator seen from outside: transcripts of requests and a simulation of clients.
 
 mod acks;
+mod added_partitions;
 mod consumer;
 mod deletion;
 mod harness;
 mod history;
+mod idle_groups;
 mod large;
 mod listing;
 mod loading;

@@ -13,6 +13,7 @@ use protocol::streams_status::{
     MISSING_INTERNAL_TOPICS, MISSING_SOURCE_TOPICS, SHUTDOWN_APPLICATION,
 };
 
+use crate::groups::added_partitions::{SAFEGUARDS, grow, offsets};
 use crate::groups::consumer::topics;
 use crate::groups::harness::{GROUP, Harness, config};
 
@@ -317,6 +318,16 @@ fn offsets_are_retained_from_the_time_at_which_the_last_member_left() {
     assert_eq!(group.harness.committed_offset(), 1);
     group.harness.pass(2 * day_ms);
     assert_eq!(group.harness.committed_offset(), -1);
+}
+
+#[test]
+fn added_partitions_of_an_input_topic_start_at_zero() {
+    let mut group = Group::new(2, 0);
+    group.harness.coordinator.configure_offsets(SAFEGUARDS);
+    group.settle(&["a"]);
+    assert_eq!(group.commit("a", group.members["a"].epoch), ErrorCode::NONE);
+    grow(&mut group.harness, 2, 3);
+    assert_eq!(offsets(&group.harness, 3), [1, -1, 0]);
 }
 
 #[test]

@@ -114,7 +114,7 @@ impl Log {
     }
 }
 
-const fn marker(result: TransactionResult) -> TransactionMarker {
+pub(crate) const fn marker(result: TransactionResult) -> TransactionMarker {
     TransactionMarker {
         producer: PRODUCER,
         result,

@@ -1,6 +1,7 @@
 //! OffsetCommit, OffsetFetch and OffsetDelete.
 
 use coordinator::Caller;
+use protocol::generated::create_partitions_request::CreatePartitionsTopic;
 use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
@@ -10,7 +11,9 @@ use protocol::generated::offset_delete_request::{
 use protocol::generated::offset_fetch_request::{
     OffsetFetchRequestGroup, OffsetFetchRequestTopic, OffsetFetchRequestTopics,
 };
-use protocol::generated::{OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest};
+use protocol::generated::{
+    CreatePartitionsRequest, OffsetCommitRequest, OffsetDeleteRequest, OffsetFetchRequest,
+};
 use protocol::{ErrorCode, Uuid};
 
 use super::members::stable_member;
@@ -132,6 +135,23 @@ fn name(node: &Node, topic_id: Uuid, topics: &[(&str, &[i32])]) -> String {
     let mut topics = topics.iter();
     let found = topics.find(|(name, _)| id(node, name) == topic_id);
     found.unwrap().0.to_owned()
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_coordinator_with_stale_metadata_never_says_that_an_added_partition_has_no_offset() {
+    let at_zero = Ok(vec![(TOPIC.to_owned(), 2, Ok(0))]);
+    for (delay_ms, expected) in
+        [(200, at_zero), (5_000, Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS))]
+    {
+        let node = Node::with_groups().await;
+        commit(&node, 9, "g", &[(TOPIC, &[0, 1])], 40).await;
+        node.slow_down(delay_ms);
+        let topics =
+            vec![CreatePartitionsTopic { name: TOPIC.into(), count: 3, assignments: None }];
+        let grow = CreatePartitionsRequest { topics, timeout_ms: 1_000, validate_only: false };
+        node.broker.controller.ask(&grow, 3).await.unwrap();
+        assert_eq!(fetch(&node, 6, "g", Some(&[(TOPIC, &[2])])).await, expected);
+    }
 }
 
 #[tokio::test(start_paused = true)]

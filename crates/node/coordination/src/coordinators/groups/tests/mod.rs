@@ -7,3 +7,4 @@ mod loading;
 mod node;
 mod replaying;
 mod replication;
+mod safeguards;

@@ -42,6 +42,7 @@ impl Coordinator {
     /// Takes over the topics of the cluster, first of all and after each change of them. Groups
     /// follow with the next heartbeat of a member.
     pub fn on_topics_changed(&mut self, topics: Topics) {
+        self.note_grown_topics(topics.grown_since(&self.topics));
         self.topics = topics;
         self.are_topics_known = true;
     }
