@@ -19,7 +19,9 @@ const LISTED_GROUP_COUNT: usize = 5;
 
 pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
     let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
-    let findings = findings(&details.snapshot, &caller.settings.connection_options.clone());
+    let mut findings = findings(&details.snapshot, &caller.settings.connection_options.clone());
+    findings.extend_from_slice(&details.unread_records);
+    findings.sort_by_key(|finding| finding.severity);
     let rows = findings.iter().map(|finding| {
         json!({
             "severity": name(finding.severity),

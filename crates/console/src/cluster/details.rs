@@ -1,13 +1,16 @@
 //! The state that takes requests to every broker: the health snapshot, sizes, offsets and rates.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use client::probe::{Probe, join_all};
 use client::{Address, Error, ErrorCode, TopicPartition};
 use inspection::SILENCE;
+use inspection::findings::Finding;
 use inspection::quorum::QuorumState;
 use inspection::{
     Collected, LogDir, Snapshot, Topology, collected, describe_log_dirs, indexes_by_topic,
+    unread_records,
 };
 use protocol::Collect;
 use protocol::generated::ListOffsetsRequest;
@@ -23,6 +26,8 @@ const TRANSACTION_TIMEOUT_MS: i64 = 15 * 60_000;
 /// The timestamps in ListOffsets for the log start offset and the high watermark.
 const EARLIEST: i64 = -2;
 const LATEST: i64 = -1;
+/// The time between two checks for expiring records. The check makes brokers read old segments.
+const UNREAD_RECORDS_INTERVAL: Duration = Duration::from_secs(60);
 
 /// The result of one poll.
 pub(crate) struct Details {
@@ -33,6 +38,9 @@ pub(crate) struct Details {
     pub offsets: BTreeMap<TopicPartition, Offsets>,
     pub gaps: Vec<Gap>,
     pub rates: Rates,
+    /// The findings about expiring records, which an earlier poll may have collected.
+    pub unread_records: Vec<Finding>,
+    unread_records_due_at: Instant,
     measured_at: Instant,
 }
 
@@ -51,6 +59,7 @@ impl Details {
         let (snapshot, _) = tokio::join!(snapshot, timeout(SILENCE, cluster.refresh(&[])));
         let mut details = Self::of(collected(snapshot)?);
         details.measure(clients).await;
+        details.check_unread_records(clients, previous).await;
         if let Some(previous) = previous {
             let elapsed = details.measured_at - previous.measured_at;
             let growths = details.growths_since(previous);
@@ -67,6 +76,8 @@ impl Details {
             });
         Self {
             gaps: gaps.collect(),
+            unread_records: Vec::new(),
+            unread_records_due_at: Instant::now(),
             snapshot,
             log_dirs: BTreeMap::new(),
             offsets: BTreeMap::new(),
@@ -105,6 +116,18 @@ impl Details {
                 }
             }
         }
+    }
+
+    async fn check_unread_records(&mut self, clients: &Clients, previous: Option<&Self>) {
+        if let Some(previous) = previous.filter(|it| Instant::now() < it.unread_records_due_at) {
+            self.unread_records.clone_from(&previous.unread_records);
+            self.unread_records_due_at = previous.unread_records_due_at;
+            return;
+        }
+        let (admin, now_ms) = (clients.admin.with_timeout(SILENCE), clients.cluster.wall_ms());
+        self.unread_records =
+            unread_records::check(&admin, &clients.probe, &self.snapshot, now_ms).await;
+        self.unread_records_due_at = Instant::now() + UNREAD_RECORDS_INTERVAL;
     }
 
     /// The size of a partition's log on one broker.

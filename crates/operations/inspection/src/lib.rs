@@ -24,6 +24,7 @@ pub mod reassignment;
 mod state;
 pub mod topic_owner;
 pub mod topic_settings;
+pub mod unread_records;
 
 use std::fmt;
 use std::time::Duration;

@@ -7,6 +7,7 @@ mod producer;
 mod records;
 mod share_consumer;
 mod topics;
+mod unread_records;
 
 use std::net::SocketAddr;
 use std::time::Duration;

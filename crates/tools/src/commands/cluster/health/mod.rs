@@ -11,9 +11,9 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::probe::Probe;
-use client::{Cluster, ErrorKind, Properties};
-use inspection::Snapshot;
-use inspection::findings::{Severity, findings};
+use client::{Admin, Cluster, ErrorKind, Properties};
+use inspection::findings::{Finding, Severity, findings};
+use inspection::{Snapshot, unread_records};
 use terminal::arguments::argparse::{Parsed, Subcommand};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
@@ -30,10 +30,10 @@ pub use worker::Worker;
 
 pub static TOOL: Subcommand = Subcommand {
     name: "",
-    about: "Checks the brokers, controllers, partitions, log directories, reassignments and \
-            transactions of a cluster. Lists problems first, each with the next step. Exits with \
-            0 if the cluster is healthy, 2 if there are warnings, 3 if there is a critical \
-            problem, and 1 if it could not be checked.",
+    about: "Checks the brokers, controllers, partitions, log directories, reassignments, \
+            transactions and groups of a cluster. Lists problems first, each with the next step. \
+            Exits with 0 if the cluster is healthy, 2 if there are warnings, 3 if there is a \
+            critical problem, and 1 if it could not be checked.",
     options: &[
         local::SERVERS_OPTION,
         OptionSpec { short: Some('c'), ..OptionSpec::COMMAND_CONFIG },
@@ -69,7 +69,7 @@ struct Check {
     timeout: Duration,
     transaction_timeout_ms: i64,
     /// Kept between checks: it knows the other brokers when the bootstrap servers go down.
-    probe: Option<Probe>,
+    clients: Option<(Probe, Admin)>,
 }
 
 /// Runs the tool. `local_worker` queries the Connect worker on this machine that uses the given
@@ -101,16 +101,16 @@ pub fn run(
     let mut check = Check::of(&values, timeout, minutes)?;
     cluster::run(async {
         if !values.has("watch") {
-            let snapshot = check.collect().await;
+            let checked = check.collect().await;
             let worker = local_worker(&check.servers, timeout).await;
-            return check.print(snapshot, worker.as_ref(), out);
+            return check.print(checked, worker.as_ref(), out);
         }
         loop {
-            let snapshot = check.collect().await;
+            let checked = check.collect().await;
             let worker = local_worker(&check.servers, timeout).await;
             let start = if out.is_terminal() { CLEAR_SCREEN } else { "\n" };
             out.heading(&format!("{start}{} UTC", Moment::at(system::wall_ms())))?;
-            check.print(snapshot, worker.as_ref(), out)?;
+            check.print(checked, worker.as_ref(), out)?;
             out.flush()?;
             sleep(Duration::from_secs(interval.into())).await;
         }
@@ -129,37 +129,41 @@ impl Check {
             servers,
             timeout,
             transaction_timeout_ms: i64::from(transaction_minutes) * 60_000,
-            probe: None,
+            clients: None,
         })
     }
 
-    async fn collect(&mut self) -> Result<Snapshot> {
-        let probe = match self.probe.take() {
-            Some(probe) => probe,
+    async fn collect(&mut self) -> Result<(Snapshot, Vec<Finding>)> {
+        let clients = match self.clients.take() {
+            Some(clients) => clients,
             None => self.connect().await?,
         };
-        let probe = self.probe.insert(probe);
-        Snapshot::collect(probe, system::wall_ms() - self.transaction_timeout_ms).await
+        let ((probe, admin), now_ms) = (self.clients.insert(clients), system::wall_ms());
+        let snapshot = Snapshot::collect(probe, now_ms - self.transaction_timeout_ms).await?;
+        let mut findings = findings(&snapshot, &self.connection_options);
+        findings.extend(unread_records::check(admin, probe, &snapshot, now_ms).await);
+        findings.sort_by_key(|finding| finding.severity);
+        Ok((snapshot, findings))
     }
 
-    async fn connect(&self) -> Result<Probe> {
+    async fn connect(&self) -> Result<(Probe, Admin)> {
         let connecting = Cluster::connect_to(&self.servers, &self.properties);
         // Connecting takes two round trips: the API versions, and the metadata.
         let limit = 2 * self.timeout;
         let connected = timeout(limit, connecting).await.ok();
         let cluster = connected
             .with_context(|| format!("no broker responded within {} ms", limit.as_millis()))??;
-        Ok(Probe::new(&cluster, self.timeout))
+        Ok((Probe::new(&cluster, self.timeout), Admin::new(&cluster)?.with_timeout(self.timeout)))
     }
 
     fn print(
         &self,
-        snapshot: Result<Snapshot>,
+        checked: Result<(Snapshot, Vec<Finding>)>,
         worker: Option<&Worker>,
         out: &mut dyn Output,
     ) -> Result<ExitCode> {
-        let snapshot = match snapshot {
-            Ok(snapshot) => snapshot,
+        let (snapshot, findings) = match checked {
+            Ok(checked) => checked,
             // Invalid properties and addresses end a watch too.
             Err(error) if error.downcast_ref().is_some_and(is_invalid_property) => {
                 return Err(error);
@@ -188,7 +192,6 @@ impl Check {
                 return Ok(ExitCode::FAILURE);
             }
         };
-        let findings = findings(&snapshot, &self.connection_options);
         report::print(&snapshot, &findings, worker, system::wall_ms(), out)?;
         Ok(ExitCode::from(match findings.first().map(|finding| finding.severity) {
             Some(Severity::Critical) => 3,
