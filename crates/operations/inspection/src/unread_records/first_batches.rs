@@ -2,9 +2,9 @@
 //! read every record can still be behind the end of its partition, because it does not commit past
 //! transaction markers and aborted records.
 //!
-//! A request can name a partition only once, so the search takes rounds. Each round fetches from the
-//! lowest position that is left in each partition. The rounds and the responses are bounded, so if
-//! very many groups or partitions are behind, the search returns only some of them.
+//! A request can name a partition only once, so the search takes rounds. Each round fetches from
+//! the lowest position that is left in each partition. The rounds and the responses are bounded, so
+//! if very many groups or partitions are behind, the search returns only some of them.
 
 use std::collections::BTreeSet;
 
@@ -16,7 +16,7 @@ use protocol::records::BatchHeader;
 
 use super::Check;
 use super::positions::{Position, Positions};
-use crate::SILENCE;
+use crate::TOOL_TIMEOUT;
 
 const ROUND_COUNT_MAX: usize = 8;
 const RESPONSE_BYTES_MAX: i32 = 4 << 20;
@@ -90,12 +90,8 @@ async fn fetch(
         let (topic, index) = ((&*partition.topic, Uuid::ZERO), (partition.partition, -1));
         fetch.add(topic, index, lowest, PARTITION_BYTES_MAX);
     }
-    let sent = async {
-        let connection = admin.cluster().connection(leader_id, Purpose::CONTROL).await?;
-        fetch.send(&connection, SILENCE).await
-    };
-    let timed_out = |_| Err(Error::broker(protocol::ErrorCode::REQUEST_TIMED_OUT, None));
-    let outcome = tokio::time::timeout(SILENCE, sent).await.unwrap_or_else(timed_out)?;
+    let connection = admin.cluster().connection(leader_id, Purpose::CONTROL).await?;
+    let outcome = fetch.send(&connection, TOOL_TIMEOUT).await?;
     let chunks = partitions.into_iter().zip(outcome.chunks).filter_map(|(partition, chunk)| {
         Some((partition.clone(), chunk?.map_err(|code| Error::broker(code, None))))
     });

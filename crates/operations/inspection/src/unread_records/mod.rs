@@ -50,7 +50,7 @@ struct Check<'a> {
 /// The endangered records of one group, with the danger in its first partition.
 type Endangered = (Danger, Vec<TopicPartition>);
 
-/// Runs the check at the time `now_ms`. Each step waits at most for the timeout of its client.
+/// Runs the check at the time `now_ms`.
 pub async fn check(admin: &Admin, probe: &Probe, snapshot: &Snapshot, now_ms: i64) -> Vec<Finding> {
     let mut check = Check { admin, probe, snapshot, now_ms, failure: None };
     let mut findings = findings_of(Box::pin(check.endangered_groups()).await);

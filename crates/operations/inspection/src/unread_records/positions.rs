@@ -8,7 +8,7 @@ use client::admin::{GroupListing, GroupType};
 use client::probe::{Probe, join_all};
 use client::{Address, Error, TopicPartition};
 use protocol::generated::DescribeShareGroupOffsetsRequest;
-use protocol::generated::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
+use protocol::generated::describe_share_group_offsets_request as offsets_request;
 use protocol::{Collect, ErrorCode};
 
 use super::{Check, Offsets, retain};
@@ -123,7 +123,7 @@ async fn start_offsets(
     address: &Address,
     ids: Vec<String>,
 ) -> anyhow::Result<Vec<(String, client::Result<Offsets>)>> {
-    let groups = ids.into_iter().map(|id| DescribeShareGroupOffsetsRequestGroup {
+    let groups = ids.into_iter().map(|id| offsets_request::DescribeShareGroupOffsetsRequestGroup {
         group_id: id.into(),
         topics: None,
         only_windows: false,

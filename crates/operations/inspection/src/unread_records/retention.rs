@@ -44,7 +44,7 @@ pub(super) enum Danger {
 }
 
 impl Retention {
-    /// Returns `None` if a topic with this configuration deletes records neither by age nor by size.
+    /// Returns `None` if the topic deletes records neither by age nor by size.
     pub(super) fn of(entries: &[ConfigEntry]) -> Option<Self> {
         let entry = |name: &str| entries.iter().find(|entry| entry.name == name);
         let text = |name: &str| entry(name)?.value.as_deref();

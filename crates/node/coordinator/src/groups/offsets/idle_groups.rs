@@ -2,8 +2,8 @@
 //! because their topics keep records for longer than `offsets.retention.minutes`.
 //!
 //! Programs that use a new group id for each run would otherwise fill the coordinator. The commits
-//! of such a group span a short time, so the groups with the shortest span expire first. Each offset
-//! stores the time of its first commit for this purpose, in a tagged field that Kafka ignores.
+//! of such a group span a short time, so the groups with the shortest span expire first. For this
+//! purpose, each offset stores the time of its first commit in a tagged field that Kafka ignores.
 //!
 //! A search for expired offsets counts the idle groups. If they are too many, a second search
 //! follows at once, and expires the surplus groups that are still idle.
