@@ -109,6 +109,12 @@ impl ToJson for super::offset_commit_value::OffsetCommitValue {
         if version >= 4 && !self.topic_id.is_zero() {
             fields.put("topicId", &self.topic_id);
         }
+        if version >= 4 && self.partition_count != -1 {
+            fields.put("partitionCount", &self.partition_count);
+        }
+        if version >= 4 && self.first_commit_timestamp != -1 {
+            fields.put("firstCommitTimestamp", &self.first_commit_timestamp);
+        }
         fields.into_json()
     }
 }

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use context::testing::environment::NOON_MS;
 use context::testing::records::{partition, topic_config};
+use controller::testing::pass;
 use coordinator::OffsetKey;
 use protocol::generated::OffsetCommitRequest;
 use protocol::generated::metadata::MetadataRecord;
@@ -11,7 +12,6 @@ use protocol::generated::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
 use protocol::{ErrorCode, health_checks};
-use tokio::time::sleep;
 
 use super::node::{Node, OTHER, PARTITION, TOPIC, TOPIC_ID, caller, commit_error};
 
@@ -38,7 +38,7 @@ async fn the_offset_of_an_added_partition_is_written_without_a_request() {
     let node = Node::alone().await;
     commit_days_ago(&node, "g".into(), 0).await;
     node.apply(&[MetadataRecord::Partition(partition(TOPIC_ID, 1, &[OTHER]))]).await;
-    sleep(Duration::from_secs(1)).await;
+    pass(Duration::from_secs(1)).await;
     let stored = node.groups.look(PARTITION, |coordinator| {
         let key = OffsetKey { group: "g".into(), topic: TOPIC.into(), partition: 1 };
         coordinator.committed_state().committed_offset(&key).map(|it| it.offset)
@@ -61,7 +61,7 @@ async fn an_offset_outlives_the_last_segment_that_can_have_its_record() {
             node.apply(&[topic_config(TOPIC, key, value)]).await;
         }
         commit_days_ago(&node, "g".into(), idle_days).await;
-        sleep(CHECK_INTERVAL).await;
+        pass(CHECK_INTERVAL).await;
         assert_eq!(node.committed("g").await, Ok(expected), "{config:?} after {idle_days} days");
     }
 }
@@ -73,14 +73,14 @@ async fn a_group_beyond_the_limit_of_idle_groups_is_reported_for_a_day() {
     for index in 0..1_000 {
         commit_days_ago(&node, format!("g{index}"), 8).await;
     }
-    sleep(CHECK_INTERVAL).await;
+    pass(CHECK_INTERVAL).await;
     assert_eq!(findings(), []);
     commit_days_ago(&node, "oldest".into(), 9).await;
-    sleep(CHECK_INTERVAL).await;
+    pass(CHECK_INTERVAL).await;
     assert_eq!((node.committed("oldest").await, node.committed("g0").await), (Ok(-1), Ok(7)));
     let [finding] = findings().try_into().unwrap();
     assert_eq!(finding.check, health_checks::IDLE_GROUPS_EXPIRED);
     assert!(finding.message.contains("\"oldest\""), "{finding:?}");
-    sleep(Duration::from_secs(24 * 3600)).await;
+    pass(Duration::from_secs(24 * 3600)).await;
     assert_eq!(findings(), []);
 }
