@@ -32,9 +32,10 @@ import org.apache.kafka.common.serialization.LongDeserializer;
 import org.apache.kafka.common.serialization.LongSerializer;
 
 /**
- * Workers BOOTSTRAP REPLICAS STOP_FILE: produces numbered jobs in transactions, some of them aborted, until the file
- * exists, while a share group works on them. Prints the number of confirmed jobs as it grows, and exits with 1 if a
- * job is lost, is delivered after its acceptance was confirmed, has two holders under one leader, or was aborted.
+ * Workers BOOTSTRAP REPLICAS STOP_FILE [--configure]: produces numbered jobs in transactions, some of them aborted,
+ * until the file exists, while a share group works on them. Prints the number of confirmed jobs as it grows, and exits
+ * with 1 if a job is lost, is delivered after its acceptance was confirmed, has two holders under one leader, or was
+ * aborted. The group relies on Klamm's defaults, unless --configure gives it the settings that Apache Kafka needs.
  */
 public final class Workers {
     private static final String NAME = "jobs";
@@ -42,14 +43,16 @@ public final class Workers {
     private static final int WORKERS = 4;
     private static final int TRANSACTION_SIZE = 100;
     private static final long ABORTED = -1;
-    /** A job with a multiple of this number always fails. */
+    /** A job with a multiple of this number fails until the group's limit, or else past Kafka's default limit. */
     private static final int POISON = 997;
+    private static final int KAFKA_DELIVERY_LIMIT = 5;
     /** A job with a multiple of this number fails at its first delivery. */
     private static final int FLAKY = 53;
     private static final Duration LOCK_DURATION = Duration.ofSeconds(30);
 
     private final String bootstrap;
-    /** The jobs that were accepted, or delivered if they are poison. */
+    private final boolean isConfigured;
+    /** The jobs that were accepted, or delivered if they always fail. */
     private final Set<Long> handled = ConcurrentHashMap.newKeySet();
     /** The time of each job's confirmation, by System.nanoTime. */
     private final Map<Long, Long> confirmed = new ConcurrentHashMap<>();
@@ -63,8 +66,9 @@ public final class Workers {
     /** It is final if the broker has confirmed or refused its acceptance, and its lock cannot have ended before. */
     private record Delivery(long job, Leadership appendedIn, int count, long receivedAt, boolean isFinal) {}
 
-    private Workers(String bootstrap) {
+    private Workers(String bootstrap, boolean isConfigured) {
         this.bootstrap = bootstrap;
+        this.isConfigured = isConfigured;
     }
 
     public static void main(String[] arguments) throws Exception {
@@ -72,16 +76,19 @@ public final class Workers {
             failure.printStackTrace();
             Runtime.getRuntime().halt(1);
         });
-        new Workers(arguments[0]).run(Short.parseShort(arguments[1]), Path.of(arguments[2]));
+        new Workers(arguments[0], List.of(arguments).contains("--configure"))
+            .run(Short.parseShort(arguments[1]), Path.of(arguments[2]));
     }
 
     private void run(short replicas, Path stopFile) throws Exception {
         try (Admin admin = Admin.create(config())) {
             admin.createTopics(List.of(new NewTopic(NAME, PARTITIONS, replicas))).all().get();
-            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, NAME), List.of(
-                set("share.auto.offset.reset", "earliest"),
-                set("share.isolation.level", "read_committed"),
-                set("share.delivery.count.limit", "10")))).all().get();
+            if (isConfigured) {
+                admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, NAME), List.of(
+                    set("share.auto.offset.reset", "earliest"),
+                    set("share.isolation.level", "read_committed"),
+                    set("share.delivery.count.limit", "10")))).all().get();
+            }
             List<Thread> threads = new ArrayList<>();
             for (int worker = 0; worker < WORKERS; worker++) {
                 threads.add(new Thread(this::work));
@@ -177,7 +184,7 @@ public final class Workers {
                     long job = record.value();
                     check(job != ABORTED, "an aborted job was delivered: " + record);
                     check(confirmed.getOrDefault(job, poll) - previousPoll >= 0, "a confirmed job returned: " + record);
-                    if (job % POISON == 0 || !fails(record)) {
+                    if (isConfigured && job % POISON == 0 || !fails(record)) {
                         handled.add(job);
                     }
                     consumer.acknowledge(record, fails(record) ? AcknowledgeType.RELEASE : AcknowledgeType.ACCEPT);
@@ -204,8 +211,10 @@ public final class Workers {
         }
     }
 
-    private static boolean fails(ConsumerRecord<Long, Long> record) {
-        return record.value() % POISON == 0 || record.value() % FLAKY == 0 && record.deliveryCount().orElseThrow() == 1;
+    private boolean fails(ConsumerRecord<Long, Long> record) {
+        int count = record.deliveryCount().orElseThrow();
+        return record.value() % POISON == 0 && (isConfigured || count <= KAFKA_DELIVERY_LIMIT)
+            || record.value() % FLAKY == 0 && count == 1;
     }
 
     private static boolean hasNoLag(Admin admin) throws InterruptedException {

@@ -2,7 +2,7 @@
 
 Three nodes start as the first SERVER, "klamm" or "kafka". For each further one, every node in turn
 is killed and started as that server. Workers.java checks every record, and the work has to continue
-after each step.
+after each step. The group has settings of its own only if Kafka takes part.
 """
 
 import subprocess
@@ -49,6 +49,12 @@ class Nodes(Launcher):
         return brokers.count("(id: ") == NODE_COUNT and lagging == ""
 
 
+class MixedNodes(Nodes):
+    def properties(self, node):
+        # With a backoff, a job would need three minutes to reach the group's delivery limit.
+        return super().properties(node) | {"klamm.share.release.backoff.ms": 0}
+
+
 def await_progress(workers):
     def confirmed_count():
         workers.check()
@@ -62,9 +68,10 @@ def main():
     klamm, scratch, first, *later = sys.argv[1], Path(sys.argv[2]), *sys.argv[3:]
     command = java(Path(__file__).with_name("Workers.java"), JAVA_VERSION, scratch)
     stop_file = scratch / "stop"
-    with Nodes(klamm, scratch, [first] * NODE_COUNT) as nodes:
+    has_kafka = "kafka" in (first, *later)
+    with (MixedNodes if has_kafka else Nodes)(klamm, scratch, [first] * NODE_COUNT) as nodes:
         until("the nodes have started", nodes.are_in_sync)
-        arguments = [nodes.addresses("PLAINTEXT"), NODE_COUNT, stop_file]
+        arguments = [nodes.addresses("PLAINTEXT"), NODE_COUNT, stop_file, *(["--configure"] if has_kafka else [])]
         with Process(scratch, "workers", [*command, *arguments]) as workers:
             await_progress(workers)
             for server, node in ((server, node) for server in later for node in nodes.ids):

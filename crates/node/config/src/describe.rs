@@ -174,15 +174,15 @@ impl DynamicConfig {
         let own = collect(own);
         let keys = group_keys().iter().filter(|key| !key.is_internal || own.contains_key(key.name));
         keys.map(|key| {
+            let default = || default_group_value(settings, key);
             let mut synonyms = match group_synonym(key.name) {
                 Some(broker) => self.synonyms(broker.name),
-                None => Vec::from_iter(key.default_text().map(|text| ConfigSynonym {
+                None => Vec::from_iter(default().map(|value| ConfigSynonym {
                     name: key.name.to_owned(),
-                    value: Some(text.to_owned()),
+                    value: Some(value.to_string()),
                     source: ConfigSource::Default,
                 })),
             };
-            let default = || default_group_value(settings, key);
             let value = resource_value(key, &own, ConfigSource::Group, &mut synonyms, default);
             resource_entry(key, value, synonyms)
         })

@@ -127,7 +127,8 @@ pub(super) fn assignment_intervals() -> impl Iterator<Item = [&'static str; 3]> 
 
 /// The value of a group's key that the group does not set.
 pub(super) fn default_group_value(settings: &Settings, key: &ConfigKey) -> Option<Value> {
-    match group_synonym(key.name) {
+    // Where Kafka has a key only for each group, a key of our own may have the node's default.
+    match group_synonym(key.name).or_else(|| broker_key(&format!("klamm.{}", key.name))) {
         Some(broker) => Value::of(broker, settings.given(broker.name)),
         None => Value::default_of(key),
     }

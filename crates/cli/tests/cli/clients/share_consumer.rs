@@ -19,7 +19,6 @@ async fn configure(address: SocketAddr, name: &str, value: &str) {
 }
 
 async fn worker(address: SocketAddr, record_limit: usize) -> ShareConsumer {
-    configure(address, "share.auto.offset.reset", "earliest").await;
     let builder = ShareConsumer::builder(&cluster(address).await).group_id("group");
     builder.record_limit(record_limit).subscribe(["topic"]).unwrap()
 }
@@ -95,6 +94,23 @@ fn compressed_batches_are_split_between_workers_and_markers_are_skipped() {
         let held = take(&mut first, 2).await;
         assert_eq!(deliveries(&held), [(0, 1), (1, 1)]);
         assert_eq!(deliveries(&take(&mut second, 4).await), [(2, 1), (4, 1), (5, 1), (6, 1)]);
+    });
+}
+
+#[test]
+fn the_jobs_of_an_aborted_transaction_are_not_delivered() {
+    with_topic("share-aborted", 1, async |address| {
+        let builder = Producer::builder(&cluster(address).await).transactional_id("id");
+        let producer = builder.build().unwrap();
+        producer.init_transactions().await.unwrap();
+        producer.begin_transaction().unwrap();
+        producer.send(Record::new("topic", "aborted")).await.unwrap().await.unwrap();
+        producer.abort_transaction().await.unwrap();
+        producer.begin_transaction().unwrap();
+        producer.send(Record::new("topic", "committed")).await.unwrap();
+        producer.commit_transaction().await.unwrap();
+        let mut worker = worker(address, 5).await;
+        assert_eq!(deliveries(&take(&mut worker, 1).await), [(2, 1)]);
     });
 }
 

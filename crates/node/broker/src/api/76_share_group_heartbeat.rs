@@ -44,10 +44,16 @@ pub(super) async fn handle(broker: Arc<Broker>, call: Call) -> Result<Handled, U
         coordinator.handle_share_heartbeat(now, caller, &request, &times)
     });
     let response = detach(async move {
-        let (response, change): (ShareGroupHeartbeatResponse<'static>, StateChange) =
+        let (response, mut change): (ShareGroupHeartbeatResponse<'static>, StateChange) =
             decided.await?;
         if !change.is_empty() {
-            net::spawn(carry_out(broker, change));
+            net::spawn(async move {
+                if settings.starts_at_first_record {
+                    let published = broker.metadata.current();
+                    broker.shares.start_at_first_records(&published.image, &mut change).await;
+                }
+                carry_out(broker, change).await
+            });
         }
         Ok(ShareGroupHeartbeatResponse { throttle_time_ms, ..response })
     });

@@ -2,6 +2,7 @@
 
 mod backlogs;
 mod dead_letters;
+mod defaults;
 
 use super::cluster::{CONTROLLER, SECOND, address};
 use super::replicated::{Cluster, append, append_to, configure, replica};
@@ -35,6 +36,7 @@ share.coordinator.state.topic.num.partitions=1
 errors.deadletterqueue.auto.create.topics.enable=true
 klamm.metrics.listener={address}:9404
 ";
+const FROM_THE_END: &str = "klamm.share.auto.offset.reset=latest";
 const ACCEPT: i8 = 1;
 const RELEASE: i8 = 2;
 const REJECT: i8 = 3;
@@ -63,12 +65,21 @@ fn leader_of(cluster: &Cluster, topic: &str) -> Option<i32> {
 
 /// A cluster in which the group has been assigned the partition.
 async fn start_cluster() -> Cluster {
-    let cluster = Cluster::start(KEYS).await;
+    start_cluster_with("").await
+}
+
+/// The brokers have these `keys` too, until they restart.
+async fn start_cluster_with(keys: &str) -> Cluster {
+    let cluster = Cluster::start(&format!("{KEYS}{keys}")).await;
+    join_group(&cluster).await;
+    cluster
+}
+
+async fn join_group(cluster: &Cluster) {
     let find = FindCoordinatorRequest { coordinator_keys: vec!["g".into()], ..Default::default() };
     cluster.machines.connect(1).await.send(4, &find, SECOND).await.unwrap();
     cluster.until("groups have a topic", |it| leader_of(it, CONSUMER_OFFSETS).is_some()).await;
-    let coordinator =
-        cluster.machines.connect(leader_of(&cluster, CONSUMER_OFFSETS).unwrap()).await;
+    let coordinator = cluster.machines.connect(leader_of(cluster, CONSUMER_OFFSETS).unwrap()).await;
     let join = ShareGroupHeartbeatRequest {
         group_id: "g".into(),
         member_id: "a".into(),
@@ -78,7 +89,7 @@ async fn start_cluster() -> Cluster {
     for _ in 0..100 {
         let response = coordinator.send(1, &join, 10 * SECOND).await.unwrap();
         if response.decode().unwrap().assignment.is_some_and(|it| !it.topic_partitions.is_empty()) {
-            return cluster;
+            return;
         }
         pass(SECOND / 10).await;
     }
@@ -185,7 +196,7 @@ impl Worker {
 
 #[tokio::test(start_paused = true)]
 async fn records_return_when_they_are_released_their_lock_expires_or_their_connection_closes() {
-    let cluster = start_cluster().await;
+    let cluster = start_cluster_with(FROM_THE_END).await;
     produce(&cluster, 1).await;
     let (mut a, mut b) =
         (Worker::connect(&cluster, "a").await, Worker::connect(&cluster, "b").await);
@@ -296,7 +307,6 @@ async fn a_late_acknowledgement_gets_the_verdict_of_the_reloaded_partition() {
 #[tokio::test(start_paused = true)]
 async fn deleted_records_are_skipped_and_the_state_topic_is_pruned() {
     let mut cluster = start_cluster().await;
-    configure_group(&cluster, "share.auto.offset.reset", "earliest").await;
     produce(&cluster, 4).await;
     let mut worker = Worker::connect(&cluster, "a").await;
     assert_eq!(worker.fetch(1).await, [(0, 0, 1)]);
@@ -344,7 +354,7 @@ async fn batches_of_any_size_are_sent_whole() {
 
 #[tokio::test(start_paused = true)]
 async fn a_reset_reaches_a_session_that_has_outlived_its_membership() {
-    let cluster = start_cluster().await;
+    let cluster = start_cluster_with(FROM_THE_END).await;
     produce(&cluster, 2).await;
     let mut worker = Worker::connect(&cluster, "a").await;
     assert_eq!(worker.fetch(10).await, []);

@@ -23,27 +23,30 @@ pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
     "share.assignor.offload.enable", Boolean, Is("true"), Any, ClusterWide,
         WithoutMeaning(Internals),
         "Whether the assignment of the group is computed on a background thread.";
-    "share.auto.offset.reset", Text, Is("latest"), OffsetReset, ClusterWide, Used,
+    "share.auto.offset.reset", Text, Is("earliest"), OffsetReset, ClusterWide, Used,
         "Start position of a share group without stored state: latest, earliest or \
-         by_duration:<duration>.";
+         by_duration:<duration>. Defaults to klamm.share.auto.offset.reset; in Apache Kafka, to \
+         latest.";
     "share.delivery.count.limit", Int, Is("5"), AtLeast(2), ClusterWide, Used,
-        "Maximum number of attempts to deliver a record to the group.";
+        "Maximum number of attempts to deliver a record to the group. Unless the group or the node \
+         sets a limit, a record is given up only into a dead-letter topic.";
     "share.heartbeat.interval.ms", Int, Is("5000"), AtLeast(1), ClusterWide, Used,
         "Heartbeat interval for the members of the group.";
-    "share.isolation.level", Text, Is("read_uncommitted"),
+    "share.isolation.level", Text, Is("read_committed"),
         OneOf(&["read_committed", "read_uncommitted"]), ClusterWide, Used,
-        "Whether records of open and aborted transactions are delivered.";
+        "Whether records of open and aborted transactions are delivered. Defaults to \
+         klamm.share.isolation.level; in Apache Kafka, to read_uncommitted.";
     "share.partition.max.record.locks", Int, Is("2000"), AtLeast(100), ClusterWide, Used,
         "Maximum number of records per partition that the group may hold locked.";
     "share.record.lock.duration.ms", Int, Is("30000"), AtLeast(1000), ClusterWide, Used,
         "Time for which a record stays locked for the member of the group that acquired it.";
     #[internal]
     "share.release.backoff.max.ms", Int, Is("60000"), AtLeast(0), ClusterWide, Used,
-        "Upper bound for the delay of a released record. Apache Kafka 4.4 lacks this key.";
+        "Upper bound for the delay before a record is delivered again. Apache Kafka 4.4 lacks this key.";
     #[internal]
-    "share.release.backoff.ms", Int, Is("0"), AtLeast(0), ClusterWide, Used,
+    "share.release.backoff.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Delay before a released record is delivered again, doubled for each further delivery. \
-         Apache Kafka 4.4 lacks this key.";
+         If unset, the first retry has no delay. Apache Kafka 4.4 lacks this key.";
     "share.renew.acknowledge.enable", Boolean, Is("true"), Any, ClusterWide, Used,
         "Whether members may renew the lock on a record.";
     "share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ClusterWide, Used,

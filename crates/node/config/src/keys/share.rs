@@ -17,7 +17,8 @@ pub(super) const SHARE_KEYS: &[ConfigKey] = keys! {
     "group.share.assignors", List, Is("simple"), ListNotEmpty, ReadOnly, WithoutMeaning(Java),
         "Assignor class for share groups. Klamm always uses simple.";
     "group.share.delivery.count.limit", Int, Is("5"), Between(2, 10), ReadOnly, Used,
-        "Maximum number of attempts to deliver a record to a share group.";
+        "Maximum number of attempts to deliver a record to a share group. If unset, a record is \
+         given up only into a dead-letter topic, and otherwise keeps being delivered.";
     #[internal]
     "group.share.dlq.manager.class.name", Text,
         Is("org.apache.kafka.server.share.dlq.DefaultShareGroupDLQManager"), Any, ReadOnly,
@@ -73,6 +74,15 @@ pub(super) const SHARE_KEYS: &[ConfigKey] = keys! {
         "Time for which a record stays locked for the member of a share group that acquired it.";
     "group.share.session.timeout.ms", Int, Is("45000"), AtLeast(1), ReadOnly, Used,
         "Time without a heartbeat after which a member is removed from a share group.";
+    "klamm.share.auto.offset.reset", Text, Is("earliest"), OffsetReset, ReadOnly, Used,
+        "Default of the group key share.auto.offset.reset. Apache Kafka behaves as with latest.";
+    "klamm.share.isolation.level", Text, Is("read_committed"),
+        OneOf(&["read_committed", "read_uncommitted"]), ReadOnly, Used,
+        "Default of the group key share.isolation.level. Apache Kafka behaves as with \
+         read_uncommitted.";
+    "klamm.share.release.backoff.ms", Int, Is("1000"), AtLeast(0), ReadOnly, Used,
+        "Delay before the third delivery of a record to a share group, doubled for each further \
+         delivery, unless the group sets share.release.backoff.ms. Apache Kafka behaves as with 0.";
     "share.coordinator.append.linger.ms", Int, Is("-1"), AtLeast(-1), ReadOnly,
         WithoutMeaning(Internals),
         "Time for which the share coordinator accumulates records before it writes them; -1 \

@@ -11,11 +11,13 @@ use crate::value::Value;
 const KAFKA: &str = include_str!("kafka-4.4.0.tsv");
 
 /// The keys whose default deliberately differs from Kafka's.
-const OWN_DEFAULTS: [&str; 6] = [
+const OWN_DEFAULTS: [&str; 8] = [
     "add.partitions.to.txn.retry.backoff.max.ms",
     "broker.heartbeat.interval.ms",
     "broker.session.timeout.ms",
     "replica.lag.time.max.ms",
+    "share.auto.offset.reset",
+    "share.isolation.level",
     "socket.receive.buffer.bytes",
     "socket.send.buffer.bytes",
 ];
@@ -132,6 +134,9 @@ fn every_key_of_kafka_is_in_the_table_as_kafka_defines_it() {
             "klamm.remote.storage.url",
             "klamm.scrub.interval.ms",
             "klamm.scrub.io.max.bytes.per.second",
+            "klamm.share.auto.offset.reset",
+            "klamm.share.isolation.level",
+            "klamm.share.release.backoff.ms",
             "klamm.unclean.recovery.timeout.ms",
             "share.release.backoff.max.ms",
             "share.release.backoff.ms",

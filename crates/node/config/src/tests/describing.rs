@@ -123,6 +123,11 @@ fn groups_and_client_metrics_have_their_own_values_first() {
     );
     assert_eq!(
         shown(&entries, "share.isolation.level"),
+        "read_committed Default {Default:share.isolation.level=read_committed}"
+    );
+    let as_kafka = self::dynamic("klamm.share.isolation.level=read_uncommitted", &[], &[]);
+    assert_eq!(
+        shown(&as_kafka.describe_group(&map(&[])), "share.isolation.level"),
         "read_uncommitted Default {Default:share.isolation.level=read_uncommitted}"
     );
     let entries = DynamicConfig::describe_client_metrics(&map(&[("interval.ms", "100")]));

@@ -14,6 +14,7 @@
 mod backlog;
 mod dead_letters;
 mod dropped;
+mod first_records;
 mod gauges;
 mod loading;
 mod log_batches;

@@ -19,7 +19,8 @@ use protocol::sync::lock;
 use protocol::topic::TopicPartition;
 use protocol::{ErrorCode, Uuid};
 use replica::share::{
-    Acknowledgement, AcknowledgementError, Blocker, SharePartition, ShareSettings, WriteId,
+    Acknowledgement, AcknowledgementError, Blocker, FailingRecords, SharePartition, ShareSettings,
+    WriteId,
 };
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, oneshot};
@@ -70,6 +71,9 @@ pub(super) struct State {
     pub(super) is_writing_dead_letters: bool,
     pub(super) unlogged_drops: UnloggedDrops,
     pub(super) blocker: Option<(Blocker, RaisedFinding)>,
+    pub(super) failing: Option<(FailingRecords, RaisedFinding)>,
+    /// The reason why the last attempt to write dead letters has failed for good, if it has.
+    pub(super) letter_refusal: Option<String>,
     /// Acknowledgements and deliveries that wait for a write, in the order of the writes.
     pub(super) unstored: VecDeque<(WriteId, oneshot::Sender<Result<(), ErrorCode>>)>,
     /// One for each session that fetches this partition, and for some that have ended.
@@ -177,6 +181,8 @@ impl SharePartitions {
                 is_writing_dead_letters: false,
                 unlogged_drops: UnloggedDrops::default(),
                 blocker: None,
+                failing: None,
+                letter_refusal: None,
                 unstored: VecDeque::new(),
                 watchers: Vec::new(),
             }),
@@ -211,7 +217,10 @@ impl LedShare {
     }
 
     pub(super) fn release_member(self: &Arc<Self>, member: &str) {
-        self.change(&mut self.lock(), |core, settings| core.release_member(settings, member));
+        let now_ms = self.owner.environment.clock.monotonic_ms();
+        self.change(&mut self.lock(), |core, settings| {
+            core.release_member(settings, now_ms, member);
+        });
     }
 
     /// Changes the core, if it is active, and has the task store the change and watch the locks.
@@ -275,7 +284,7 @@ impl LedShare {
 impl State {
     /// Drops the core. Acknowledgements that wait may or may not have been stored.
     pub(super) fn end(&mut self, error: Option<ErrorCode>) {
-        (self.life, self.blocker) = (Life::Ended(error), None);
+        (self.life, self.blocker, self.failing) = (Life::Ended(error), None, None);
         self.fail_unstored(error.unwrap_or(ErrorCode::NOT_LEADER_OR_FOLLOWER));
         self.notify_fetches();
     }
@@ -342,9 +351,11 @@ pub(super) fn core_settings(settings: &ShareGroupSettings) -> ShareSettings {
     ShareSettings {
         lock_duration_ms: settings.lock_duration_ms.unsigned_abs().into(),
         delivery_count_limit: i16::try_from(settings.delivery_count_limit).unwrap_or(i16::MAX),
+        is_limit_explicit: settings.is_limit_explicit,
         window_size_max: settings.record_locks_max.into(),
         can_renew: settings.can_renew,
         release_backoff: settings.release_backoff,
+        delays_first_release: settings.delays_first_release,
         has_dead_letter_topic: settings.has_dead_letter_topic,
     }
 }

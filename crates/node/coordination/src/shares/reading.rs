@@ -59,6 +59,16 @@ pub struct Acquired {
     lease: Option<(Stored, u64)>,
 }
 
+impl Polled {
+    fn into_wait(self) -> Option<RecordsWait> {
+        match self {
+            Self::Waiting(wait) => wait,
+            Self::AtEnd(wait) => Some(wait),
+            Self::Records(_) | Self::Replaced => None,
+        }
+    }
+}
+
 impl LedShare {
     /// # Errors
     /// When the share partition has failed, or the log cannot be read.
@@ -85,7 +95,7 @@ impl LedShare {
         partition: &Arc<LocalPartition>,
         read: &ShareRead<'_>,
     ) -> Result<Polled, ErrorCode> {
-        let (fetch_offset, fair_size) = {
+        let (fetch_offsets, fair_size) = {
             let state = &mut *self.lock();
             state.settings = core_settings(read.settings);
             let member_count = state.watch(read.listener, read.place);
@@ -94,13 +104,22 @@ impl LedShare {
                 Life::Active { core, .. } => core,
                 Life::Ended(error) => return error.map_or(Ok(Polled::Replaced), Err),
             };
-            let Some(fetch_offset) = core.next_fetch_offset(&state.settings) else {
-                return Ok(Polled::Waiting(None));
-            };
-            (fetch_offset, state.settings.fair_size(member_count))
+            (core.next_fetch_offsets(&state.settings), state.settings.fair_size(member_count))
         };
         let read = ShareRead { records_max: read.records_max.min(fair_size), ..*read };
-        self.read_from(partition, &read, fetch_offset, fair_size).await
+        let mut earlier: Option<Polled> = None;
+        for fetch_offset in fetch_offsets.into_iter().flatten() {
+            let polled = self.read_from(partition, &read, fetch_offset, fair_size).await?;
+            earlier = Some(match (earlier, polled) {
+                (_, polled @ Polled::Records(_)) => return Ok(polled),
+                (None, polled) => polled,
+                // A failing record is available, so the partition must not be parked.
+                (Some(earlier), polled) => {
+                    Polled::Waiting(polled.into_wait().or_else(|| earlier.into_wait()))
+                }
+            });
+        }
+        Ok(earlier.unwrap_or(Polled::Waiting(None)))
     }
 
     /// Returns whether the records may be sent. Otherwise their delivery is undone.

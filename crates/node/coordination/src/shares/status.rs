@@ -7,7 +7,7 @@ use std::time::Duration;
 use coordinator::GroupId;
 use protocol::generated::describe_share_group_offsets_response::Window;
 use protocol::health_checks;
-use replica::share::{BlockCause, Blocker, ShareCounts};
+use replica::share::{BlockCause, Blocker, FAILING_COUNT_MAX, FailingRecords, ShareCounts};
 use tracing::warn;
 
 use super::Shares;
@@ -46,6 +46,26 @@ impl LedShare {
             let finding = self.finding_of(&blocker, has_all_locks);
             warn!("{}", finding.message);
             (blocker, self.owner.environment.findings.raise(finding))
+        });
+    }
+
+    /// Raises, replaces or withdraws the finding. The log gets a line only when the finding appears
+    /// or its severity changes, because the number of records changes often.
+    pub(super) fn report_failing_records(
+        &self,
+        state: &mut State,
+        failing: Option<FailingRecords>,
+    ) {
+        let reported = state.failing.as_ref().map(|(reported, _)| *reported);
+        if reported == failing {
+            return;
+        }
+        state.failing = failing.map(|failing| {
+            let finding = self.finding_of_failing(failing, state);
+            if reported.map(FailingRecords::is_pausing) != Some(failing.is_pausing()) {
+                warn!("{}", finding.message);
+            }
+            (failing, self.owner.environment.findings.raise(finding))
         });
     }
 
@@ -102,10 +122,14 @@ impl LedShare {
                 format!("waits for its backoff, after delivery {delivery_count}"),
                 match has_all_locks {
                     true => {
-                        "Lower the group's share.release.backoff.max.ms, or raise its \
+                        "Find out why the workers fail. If that is expected, lower the group's \
+                         share.release.backoff.max.ms, or raise its \
                          share.partition.max.record.locks."
                     }
-                    false => "Lower the group's share.release.backoff.max.ms.",
+                    false => {
+                        "Find out why the workers fail. If that is expected, lower the group's \
+                         share.release.backoff.max.ms."
+                    }
                 },
             ),
             BlockCause::DeadLetterTopic => (
@@ -122,6 +146,44 @@ impl LedShare {
                  offset {offset} {reason}."
             ),
             next_step: next_step.to_owned(),
+            partitions: vec![(name.topic.to_string(), self.key.partition)],
+        }
+    }
+
+    fn finding_of_failing(&self, failing: FailingRecords, state: &State) -> Finding {
+        let FailingRecords { count, first_offset } = failing;
+        let (group, name) = (self.key.group.as_str(), &self.name);
+        let records = match count {
+            1 => format!("the record at offset {first_offset} of {name}"),
+            _ => format!("{count} records of {name}, the oldest at offset {first_offset},"),
+        };
+        let consequence = if failing.is_pausing() {
+            format!(
+                "The partition delivers no new records while more than {FAILING_COUNT_MAX} \
+                 records fail."
+            )
+        } else {
+            "The broker keeps retrying, and also delivers the other records.".to_owned()
+        };
+        let refusal =
+            state.letter_refusal.as_ref().filter(|_| state.settings.has_dead_letter_topic);
+        let alternative = match refusal {
+            Some(reason) => {
+                format!("Or correct the dead-letter topic, which has failed: {reason}.")
+            }
+            None => "If a record can never succeed, let the worker reject it, or give the group a \
+                     dead-letter topic."
+                .to_owned(),
+        };
+        Finding {
+            check: health_checks::FAILING_JOBS,
+            is_critical: failing.is_pausing(),
+            message: format!(
+                "The workers of share group {group:?} have failed on {records} at least {} times. \
+                 {consequence}",
+                state.settings.delivery_count_limit
+            ),
+            next_step: format!("Fix the cause that the workers' logs show. {alternative}"),
             partitions: vec![(name.topic.to_string(), self.key.partition)],
         }
     }

@@ -71,7 +71,9 @@ impl LedShare {
             net::spawn(Arc::clone(self).write_dead_letters());
         }
         let blocker = core.blocker(&state.settings, now_ms);
+        let failing = core.failing_records(&state.settings);
         self.report_blocker(state, blocker);
+        self.report_failing_records(state, failing);
         if has_backoff_ended {
             state.notify_fetches();
         }

@@ -11,9 +11,7 @@ use protocol::ids::Offset;
 use thiserror::Error;
 
 use super::window::RecordState;
-use super::{
-    DeadLetterCause, DropCause, Dropped, SharePartition, ShareSettings, WriteId, released_state,
-};
+use super::{DeadLetterCause, DropCause, Dropped, SharePartition, ShareSettings, WriteId};
 
 /// The acknowledgment type for an offset that has no record.
 const GAP: i8 = 0;
@@ -121,16 +119,13 @@ impl SharePartition {
                             RecordState::Acquired { member: Arc::clone(member), deadline_ms };
                         continue;
                     }
-                    ACCEPT => RecordState::Acknowledged,
+                    ACCEPT => {
+                        self.retries.on_accepted(span, settings);
+                        RecordState::Acknowledged
+                    }
                     RELEASE => {
-                        let failure_count = span.delivery_count.unsigned_abs().into();
-                        let backoff_ms = settings.release_backoff.delay_ms(failure_count);
-                        match released_state(span, settings) {
-                            RecordState::Available if backoff_ms > 0 => RecordState::Delayed {
-                                deadline_ms: now_ms.saturating_add(backoff_ms),
-                            },
-                            state => state,
-                        }
+                        self.retries.on_failed(span, settings);
+                        settings.state_after_failure(span, now_ms, true)
                     }
                     REJECT => DeadLetterCause::Rejected.state(settings),
                     _ => RecordState::Archived,

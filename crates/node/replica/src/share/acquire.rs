@@ -24,6 +24,9 @@ pub(super) const SPAN_COUNT_MAX: usize = 10_000;
 /// The maximum number of new offsets that one batch adds to the window at a time. A larger batch
 /// enters the window in parts, because each of its offsets could become a separate span.
 const INTAKE_MAX: i64 = 20_000;
+/// The delivery count at which counting stops. The count has 16 bits in responses and in the stored
+/// state, and must not overflow if Apache Kafka takes over the partition and continues to count.
+pub(super) const DELIVERY_COUNT_MAX: i16 = 32_000;
 
 /// The offsets of a batch that a share fetch has read from the log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -73,6 +76,8 @@ pub struct Delivery {
     /// The reduced size limit if this delivery retries records that have failed repeatedly, in
     /// order to isolate the failing record. Otherwise `None`.
     size_max: Option<i64>,
+    /// True if the delivery has only failing records, and false if it has none.
+    is_for_failing_records: bool,
 }
 
 impl ShareSettings {
@@ -88,25 +93,33 @@ impl ShareSettings {
 }
 
 impl SharePartition {
-    /// Returns the offset that the next share fetch should read from the log. Returns `None` while
-    /// the window is full and has no available record, or while a write to the share coordinator is
-    /// late or failing.
+    /// Returns the offsets at which the next share fetch should read the log, in the order in which
+    /// to try them: one for a failing record, and one for the other records. Returns no offset
+    /// while the window is full and has no available record, or while a write to the share
+    /// coordinator is late or failing.
     #[must_use]
-    pub fn next_fetch_offset(&self, settings: &ShareSettings) -> Option<Offset> {
+    pub fn next_fetch_offsets(&self, settings: &ShareSettings) -> [Option<Offset>; 2] {
         if !self.can_deliver() {
-            return None;
+            return [None; 2];
         }
-        let available = self.window.spans().iter().find(|span| self.is_deliverable(span));
-        available.map(|span| span.first).or(self.has_room(settings).then(|| self.window.end()))
+        let mut spans = self.window.spans().iter();
+        let available = spans.find(|span| self.is_deliverable(span) && !span.is_failing(settings));
+        let other = available
+            .map(|span| span.first)
+            .or_else(|| self.has_room(settings).then(|| self.window.end()));
+        let failing = self.next_failing_offset(settings);
+        if self.retries.had_last_turn { [other, failing] } else { [failing, other] }
     }
 
     pub fn acquire(&mut self, settings: &ShareSettings, request: &Acquisition<'_>) -> Delivery {
-        if self.window.spans().is_empty() {
+        let mut room = self.room(settings);
+        if room == settings.window_size_max {
             self.progress_ms = request.now_ms;
         }
-        let mut delivery = Delivery::default();
         let mut position = request.fetch_offset.max(self.window.start());
-        let mut room = settings.window_size_max - self.unfinished_size();
+        let first = self.window.overlapping(position..position.next()).next();
+        let is_for_failing_records = first.is_some_and(|span| span.is_failing(settings));
+        let mut delivery = Delivery { is_for_failing_records, ..Delivery::default() };
         for LogBatch { offsets, is_deliverable } in request.batches {
             let batch = offsets.start.max(position)..offsets.end.max(position);
             let is_unfair = !request.is_record_limit
@@ -143,7 +156,10 @@ impl SharePartition {
                 }
             }
         }
-        self.totals.deliveries += u64::from(delivery.size > 0);
+        if let Some(last) = delivery.ranges.last() {
+            self.retries.on_delivered(last.offsets.end, is_for_failing_records);
+            self.totals.deliveries += 1;
+        }
         self.totals.delivered_records += delivery.size.unsigned_abs();
         delivery
     }
@@ -176,11 +192,17 @@ impl SharePartition {
         });
         self.window.isolate(batch.start.max(self.window.end())..batch.end);
         for span in self.window.overlapping(batch.clone()).filter(|it| self.is_deliverable(it)) {
-            let delivery_count = span.delivery_count.saturating_add(1);
-            let size_max = isolating_size(span, settings);
+            if span.is_failing(settings) != delivery.is_for_failing_records {
+                continue;
+            }
+            let delivery_count =
+                span.delivery_count + i16::from(span.delivery_count < DELIVERY_COUNT_MAX);
+            let size_max = self.isolating_size(span, settings);
             match delivery.ranges.last() {
                 None if size_max.is_some() && !request.is_first => return false,
                 None => delivery.size_max = size_max,
+                Some(_) if delivery.is_for_failing_records && size_max == Some(1) => return false,
+                Some(_) if delivery.is_for_failing_records => {}
                 Some(last) if last.delivery_count == delivery_count => {}
                 Some(_) if size_max.or(delivery.size_max).is_some() => return false,
                 Some(_) => {}
@@ -205,12 +227,36 @@ impl SharePartition {
         }
     }
 
-    fn is_deliverable(&self, span: &Span) -> bool {
+    /// Returns the reduced size limit for the next delivery of `span`, if its records have been
+    /// delivered at least twice and have reached half the delivery limit. Otherwise returns `None`.
+    fn isolating_size(&self, span: &Span, settings: &ShareSettings) -> Option<i64> {
+        let (count, limit) = (span.delivery_count, settings.delivery_count_limit);
+        let last_size = if span.delivery_size > 0 { span.delivery_size } else { span.size() };
+        let size = if count >= limit - 1 {
+            self.retries.size_max(span, settings)
+        } else {
+            (last_size / 2).max(1)
+        };
+        (count >= (limit - limit / 2).max(2)).then_some(size)
+    }
+
+    pub(super) fn is_deliverable(&self, span: &Span) -> bool {
         span.state == RecordState::Available && span.write <= self.stored_write
     }
 
     pub(super) fn has_room(&self, settings: &ShareSettings) -> bool {
-        self.unfinished_size() < settings.window_size_max && self.has_room_for_spans()
+        self.room(settings) > 0 && self.has_room_for_spans()
+    }
+
+    /// Returns the number of new records for which the window has room. The number is negative if
+    /// a batch has overfilled the window.
+    pub(super) fn room(&self, settings: &ShareSettings) -> i64 {
+        match self.failing_records(settings) {
+            Some(failing) if failing.is_pausing() => 0,
+            failing => {
+                settings.window_size_max - self.unfinished_size() + failing.map_or(0, |it| it.count)
+            }
+        }
     }
 
     /// Returns the number of offsets in the window that are not yet acknowledged or archived, or
@@ -244,12 +290,4 @@ impl Delivery {
             _ => self.ranges.push(AcquiredRange { offsets, delivery_count }),
         }
     }
-}
-
-/// Returns the reduced size limit for the next delivery of `span`, if its records have been
-/// delivered at least twice and have reached half the delivery limit. Otherwise returns `None`.
-fn isolating_size(span: &Span, settings: &ShareSettings) -> Option<i64> {
-    let (count, limit) = (span.delivery_count, settings.delivery_count_limit);
-    let size = if count >= limit - 1 { 1 } else { (span.delivery_size / 2).max(1) };
-    (count >= (limit - limit / 2).max(2)).then_some(size)
 }

@@ -2,14 +2,17 @@
 //! record that is rejected or has reached the delivery limit is first stored in the *archiving*
 //! state, then written to the dead-letter topic, and finally archived.
 //!
-//! Invariant: a change of leader loses no dead letter, because the new leader resumes from the
-//! stored state. A record may therefore be written to the dead-letter topic more than once.
+//! Invariants:
+//! - A change of leader loses no dead letter, because the new leader resumes from the stored state.
+//!   A record may therefore be written to the dead-letter topic more than once.
+//! - A record whose dead letter cannot be written is archived only if a member has rejected it, or
+//!   if an operator has set the delivery limit.
 
 use std::ops::Range;
 
 use protocol::ids::Offset;
 
-use super::window::RecordState;
+use super::window::{RecordState, Span};
 use super::{SharePartition, ShareSettings};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -48,32 +51,61 @@ impl DeadLetterCause {
     }
 }
 
+impl Span {
+    /// Returns `None` unless the records wait for the dead-letter topic. The cause is not stored,
+    /// so a new leader derives it from the delivery count.
+    fn dead_letter_cause(&self, settings: &ShareSettings) -> Option<DeadLetterCause> {
+        let RecordState::Archiving(cause) = self.state else {
+            return None;
+        };
+        Some(cause.unwrap_or(if self.delivery_count >= settings.delivery_count_limit {
+            DeadLetterCause::DeliveryLimit
+        } else {
+            DeadLetterCause::Rejected
+        }))
+    }
+}
+
 impl SharePartition {
     /// Returns the records that are ready to be written to the dead-letter topic, in offset order.
     pub fn dead_letters(&self, settings: &ShareSettings) -> impl Iterator<Item = DeadLetters> {
-        let (spans, limit) = (self.window.spans().iter(), settings.delivery_count_limit);
+        let (spans, settings) = (self.window.spans().iter(), *settings);
         spans.filter(|span| span.write <= self.stored_write).filter_map(move |span| {
-            let RecordState::Archiving(cause) = span.state else {
-                return None;
-            };
-            let cause = cause.unwrap_or(if span.delivery_count >= limit {
-                DeadLetterCause::DeliveryLimit
-            } else {
-                DeadLetterCause::Rejected
-            });
+            let cause = span.dead_letter_cause(&settings)?;
             let (offsets, delivery_count) = (span.first..span.end, span.delivery_count);
             Some(DeadLetters { offsets, delivery_count, cause })
         })
     }
 
-    /// Archives records from [`Self::dead_letters`]. `is_written` is true if the records were
-    /// written to the dead-letter topic, and false if they turned out to be impossible to write.
-    pub fn archive_dead_letters(&mut self, offsets: Range<Offset>, is_written: bool) {
+    /// Archives records from [`Self::dead_letters`] that were written to the dead-letter topic.
+    pub fn on_dead_letters_written(&mut self, offsets: Range<Offset>) {
         for span in self.window.isolate(offsets) {
             span.change(RecordState::Archived, self.open_write);
-            if is_written {
-                self.totals.dead_letters += span.size().unsigned_abs();
+            self.totals.dead_letters += span.size().unsigned_abs();
+        }
+    }
+
+    /// Handles records from [`Self::dead_letters`] that cannot be written to the dead-letter topic.
+    /// Returns the records that are archived nevertheless. The other records are delivered again,
+    /// and their next failure leads to another attempt to write their dead letters.
+    pub fn on_dead_letters_refused(
+        &mut self,
+        settings: &ShareSettings,
+        now_ms: u64,
+        offsets: Range<Offset>,
+    ) -> Vec<Range<Offset>> {
+        let mut archived = Vec::new();
+        for span in self.window.isolate(offsets) {
+            let is_rejected = span.dead_letter_cause(settings) == Some(DeadLetterCause::Rejected);
+            if is_rejected || settings.is_limit_explicit {
+                span.change(RecordState::Archived, self.open_write);
+                archived.push(span.first..span.end);
+            } else {
+                // The share coordinator would ignore this step back until the delivery count has
+                // grown, so the step is not stored. A new leader tries the dead letter again.
+                span.state = settings.state_before_retry(span, now_ms, false);
             }
         }
+        archived
     }
 }

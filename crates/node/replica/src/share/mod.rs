@@ -21,18 +21,21 @@
 //! - At most one member holds the lock on a record.
 //! - A record whose latest change is not stored yet is not delivered, and the start offset does not
 //!   advance past that record.
-//! - A record that is acknowledged or archived stays in that state.
+//! - A record that is done stays done.
 //!
 //! Departures from Kafka:
 //! - A write carries the start offset after the write's changes, and not before them.
 //! - The leader archives control batches, instead of leaving them to the consumer.
 //! - Done records do not count toward the size limit of the window, so one slow record does not
 //!   block the other records.
+//! - A record is given up at the delivery limit only if an operator has set that limit, or if a
+//!   dead-letter topic takes the record. Otherwise the deliveries continue (`failing`).
 
 mod acknowledge;
 mod acquire;
 mod dead_letters;
 mod dropped;
+mod failing;
 mod lease;
 mod status;
 #[cfg(test)]
@@ -50,6 +53,8 @@ pub use acknowledge::{Acknowledgement, AcknowledgementError};
 pub use acquire::{AcquiredRange, Acquisition, Delivery, LogBatch};
 pub use dead_letters::{DeadLetterCause, DeadLetters};
 pub use dropped::{DropCause, Dropped};
+use failing::Retries;
+pub use failing::{FAILING_COUNT_MAX, FailingRecords};
 pub use lease::LEASE_MS;
 use lease::Lease;
 pub use status::{BlockCause, Blocker, ShareCounts, ShareTotals};
@@ -62,17 +67,22 @@ pub struct ShareSettings {
     /// The time for which a member holds the lock on an acquired record
     /// (`share.record.lock.duration.ms`).
     pub lock_duration_ms: u64,
-    /// The maximum number of delivery attempts for a record (`share.delivery.count.limit`).
+    /// The number of failed deliveries after which a record is archived or counts as failing
+    /// (`share.delivery.count.limit`).
     pub delivery_count_limit: i16,
+    /// True if an operator has set the limit, and so lets records be archived without dead letters.
+    pub is_limit_explicit: bool,
     /// The limit on in-flight records (`share.partition.max.record.locks`). The window stops
     /// accepting new batches once this many of its offsets are not yet stored as acknowledged or
-    /// archived.
+    /// archived. Failing records do not count.
     pub window_size_max: i64,
     /// True if members may renew their record locks (`share.renew.acknowledge.enable`).
     pub can_renew: bool,
-    /// The delay before a released record is delivered again (`share.release.backoff.ms` and
-    /// `share.release.backoff.max.ms`).
+    /// The delay before a record is delivered again, from its second failure on
+    /// (`share.release.backoff.ms` and `share.release.backoff.max.ms`).
     pub release_backoff: Backoff,
+    /// True if the backoff already begins with the first failure when a member releases a record.
+    pub delays_first_release: bool,
     /// True if the group has a dead-letter topic (`errors.deadletterqueue.topic.name`).
     pub has_dead_letter_topic: bool,
 }
@@ -102,14 +112,44 @@ pub struct SharePartition {
     open_write: WriteId,
     stored_write: WriteId,
     lease: Lease,
+    retries: Retries,
     /// The monotonic time of the last progress: when a record was last stored as acknowledged or
-    /// archived, when a fetch found the window empty, or when the share partition was loaded.
+    /// archived, when a fetch found no unfinished record, or when the share partition was loaded.
     progress_ms: u64,
     /// The records that the group has given up since the last call to [`Self::take_dropped`].
     dropped: Vec<Dropped>,
     /// The counters for metrics. A leader that reloads the share partition carries the counters
     /// over.
     pub totals: ShareTotals,
+}
+
+impl ShareSettings {
+    /// Returns whether the deliveries of a record end when the record reaches the limit.
+    const fn archives_at_limit(&self) -> bool {
+        self.is_limit_explicit || self.has_dead_letter_topic
+    }
+
+    /// Returns the next state of records whose delivery has failed. `is_release` is true if the
+    /// member has released them, and false if it has lost its lock.
+    fn state_after_failure(&self, span: &Span, now_ms: u64, is_release: bool) -> RecordState {
+        if span.delivery_count >= self.delivery_count_limit && self.archives_at_limit() {
+            DeadLetterCause::DeliveryLimit.state(self)
+        } else {
+            self.state_before_retry(span, now_ms, is_release)
+        }
+    }
+
+    fn state_before_retry(&self, span: &Span, now_ms: u64, is_release: bool) -> RecordState {
+        let immediate_count = u32::from(!(is_release && self.delays_first_release));
+        let delayed_count =
+            u32::from(span.delivery_count.unsigned_abs()).saturating_sub(immediate_count);
+        match self.release_backoff.delay_ms(delayed_count) {
+            delay_ms @ 1.. if delayed_count > 0 => {
+                RecordState::Delayed { deadline_ms: now_ms.saturating_add(delay_ms) }
+            }
+            _ => RecordState::Available,
+        }
+    }
 }
 
 impl SharePartition {
@@ -123,6 +163,7 @@ impl SharePartition {
             open_write: WriteId(1),
             stored_write: WriteId(0),
             lease: Lease::NONE,
+            retries: Retries::NONE,
             progress_ms: now_ms,
             dropped: Vec::new(),
             totals: ShareTotals::default(),
@@ -130,15 +171,15 @@ impl SharePartition {
     }
 
     /// Releases all record locks of a member whose share session has ended.
-    pub fn release_member(&mut self, settings: &ShareSettings, member: &str) {
-        self.release_locks(settings, |holder, _| &**holder == member);
+    pub fn release_member(&mut self, settings: &ShareSettings, now_ms: u64, member: &str) {
+        self.release_locks(settings, now_ms, |holder, _| &**holder == member);
     }
 
     /// Releases the expired record locks, and ends the expired redelivery backoffs. Returns `true`
     /// if a backoff has ended. The end of a backoff needs no write to the share coordinator, so
     /// those records can be delivered immediately.
     pub fn expire(&mut self, settings: &ShareSettings, now_ms: u64) -> bool {
-        let expired = self.release_locks(settings, |_, deadline_ms| deadline_ms <= now_ms);
+        let expired = self.release_locks(settings, now_ms, |_, deadline_ms| deadline_ms <= now_ms);
         self.totals.expired_locks += expired;
         let mut has_ended = false;
         for span in self.window.spans_mut() {
@@ -164,7 +205,13 @@ impl SharePartition {
         }
         self.lease.on_sent(now_ms);
         self.open_write.0 += 1;
-        Some(self.write(id))
+        let merged = self.window.merge_done_spans(self.stored_write);
+        let mut write = self.write(id);
+        write
+            .batches
+            .extend(merged.into_iter().filter(|it| it.last_offset >= write.start_offset.0));
+        write.batches.sort_by_key(|batch| batch.first_offset);
+        Some(write)
     }
 
     /// Returns a write without changes, which the caller can use to store the initial state of a
@@ -227,26 +274,18 @@ impl SharePartition {
     fn release_locks(
         &mut self,
         settings: &ShareSettings,
+        now_ms: u64,
         ends: impl Fn(&Arc<str>, u64) -> bool,
     ) -> u64 {
         let mut count = 0;
         for span in self.window.spans_mut() {
             if span.lock().is_some_and(|(holder, deadline_ms)| ends(holder, deadline_ms)) {
-                span.change(released_state(span, settings), self.open_write);
+                self.retries.on_failed(span, settings);
+                span.change(settings.state_after_failure(span, now_ms, false), self.open_write);
                 self.dropped.extend(Dropped::of_archived(span, DropCause::DeliveryLimit));
                 count += span.size().unsigned_abs();
             }
         }
         count
-    }
-}
-
-/// Returns the next state of released records. The records become available again, unless they have
-/// reached the delivery limit, in which case they are archived or go to the dead-letter topic.
-const fn released_state(span: &Span, settings: &ShareSettings) -> RecordState {
-    if span.delivery_count >= settings.delivery_count_limit {
-        DeadLetterCause::DeliveryLimit.state(settings)
-    } else {
-        RecordState::Available
     }
 }

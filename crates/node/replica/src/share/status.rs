@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 
 use super::window::{RecordState, Span};
-use super::{SharePartition, ShareSettings};
+use super::{FailingRecords, SharePartition, ShareSettings};
 
 /// The minimum time for which no record has been acknowledged or archived before the oldest record
 /// of a full window is reported as blocking the share partition.
@@ -34,7 +34,7 @@ pub struct ShareCounts {
     pub totals: ShareTotals,
 }
 
-/// The oldest in-flight record, which keeps a full window from advancing.
+/// The oldest record that counts toward a full window.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Blocker {
     pub offset: Offset,
@@ -66,7 +66,8 @@ impl SharePartition {
     #[must_use]
     pub fn blocker(&self, settings: &ShareSettings, now_ms: u64) -> Option<Blocker> {
         self.blocked_from_ms(settings).filter(|ms| *ms <= now_ms)?;
-        let oldest = self.window.spans().first()?;
+        let mut spans = self.window.spans().iter();
+        let oldest = spans.find(|span| !span.is_done() && !span.is_failing(settings))?;
         let cause = match &oldest.state {
             RecordState::Acquired { member, .. } => BlockCause::Holder(Arc::clone(member)),
             RecordState::Delayed { .. } => BlockCause::Backoff,
@@ -80,10 +81,13 @@ impl SharePartition {
 
     /// Returns the time from which a full window counts as blocked, or `None` if the window has
     /// room. If members have locked most of the window, they may simply be busy, so the window
-    /// counts as blocked only after at least a full lock duration without progress.
+    /// counts as blocked only after at least a full lock duration without progress. A pause because
+    /// of failing records is reported as such, and not as a blocked window.
     pub(super) fn blocked_from_ms(&self, settings: &ShareSettings) -> Option<u64> {
-        (!self.has_room(settings)).then(|| {
-            let is_busy = self.counts().locked * 2 > self.unfinished_size().unsigned_abs();
+        let is_paused = || self.failing_records(settings).is_some_and(FailingRecords::is_pausing);
+        (!self.has_room(settings) && !is_paused()).then(|| {
+            let size = settings.window_size_max - self.room(settings);
+            let is_busy = self.counts().locked * 2 > size.unsigned_abs();
             let busy_ms = if is_busy { settings.lock_duration_ms } else { 0 };
             self.progress_ms.saturating_add(BLOCKED_AFTER_MS.max(busy_ms))
         })

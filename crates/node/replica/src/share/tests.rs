@@ -1,5 +1,7 @@
 //! A share partition on a log of batches with ten records each.
 
+mod failing;
+
 use std::collections::BTreeMap;
 
 use protocol::ErrorCode;
@@ -10,9 +12,11 @@ use super::*;
 const SETTINGS: ShareSettings = ShareSettings {
     lock_duration_ms: 1_000,
     delivery_count_limit: 5,
+    is_limit_explicit: true,
     window_size_max: 100,
     can_renew: true,
     release_backoff: Backoff::from_millis(0, 0),
+    delays_first_release: true,
     has_dead_letter_topic: false,
 };
 const ACCEPT: i8 = 1;
@@ -56,9 +60,17 @@ impl Queue {
 
     /// The first offset, the last offset and the delivery count of each acquired range.
     fn fetch(&mut self, member: &str, records_max: i64) -> Vec<(i64, i64, i16)> {
-        let Some(fetch_offset) = self.share.next_fetch_offset(&self.settings) else {
-            return Vec::new();
-        };
+        let offsets = self.share.next_fetch_offsets(&self.settings).into_iter().flatten();
+        let mut deliveries = offsets.map(|offset| self.fetch_from(offset, member, records_max));
+        deliveries.find(|ranges| !ranges.is_empty()).unwrap_or_default()
+    }
+
+    fn fetch_from(
+        &mut self,
+        fetch_offset: Offset,
+        member: &str,
+        records_max: i64,
+    ) -> Vec<(i64, i64, i16)> {
         let from = self.log.partition_point(|batch| batch.offsets.end <= fetch_offset);
         let fair_size = self.settings.fair_size(self.member_count);
         let request = Acquisition {
@@ -254,7 +266,7 @@ fn deliveries_shrink_until_only_the_failing_record_is_archived() {
     while let [(first, last, _)] = queue.fetch("a", 40)[..] {
         if (first..=last).contains(&7) {
             sizes.push(last - first + 1);
-            queue.share.release_member(&SETTINGS, "a");
+            queue.share.release_member(&SETTINGS, 0, "a");
         } else {
             queue.acknowledge("a", first, last, ACCEPT);
             accepted_count += last - first + 1;
@@ -400,7 +412,7 @@ fn a_new_leader_continues_with_the_dead_letters_that_were_not_archived() {
     queue.pass(1_000);
     queue.store();
     assert_eq!(queue.dead_letters(), [(0, 1, Rejected), (3, 3, DeliveryLimit)]);
-    queue.share.archive_dead_letters(Offset(0)..Offset(1), true);
+    queue.share.on_dead_letters_written(Offset(0)..Offset(1));
     queue.store();
     queue.fail_over();
     assert_eq!(queue.dead_letters(), [(1, 1, Rejected), (3, 3, DeliveryLimit)]);
@@ -486,7 +498,7 @@ fn with_a_limit_of_two_deliveries_the_second_does_not_shrink() {
     let mut queue = Queue::new(4);
     queue.settings.delivery_count_limit = 2;
     queue.fetch("a", 40);
-    queue.share.release_member(&queue.settings, "a");
+    queue.share.release_member(&queue.settings, 0, "a");
     queue.store();
     assert_eq!(queue.fetch("b", 40), [(0, 39, 2)]);
 }
@@ -508,7 +520,7 @@ fn no_record_has_two_holders_or_returns_after_its_acceptance_is_stored() {
                     (holders, accepted) = Default::default();
                 }
                 1 => {
-                    queue.share.release_member(&SETTINGS, member);
+                    queue.share.release_member(&SETTINGS, 0, member);
                     holders.retain(|_, holder| *holder != member);
                 }
                 2..20 => {

@@ -18,6 +18,9 @@ const ACKNOWLEDGED: i8 = 2;
 const ARCHIVING: i8 = 3;
 const ARCHIVED: i8 = 4;
 
+/// The number of spans that [`Window::merge_done_spans`] must save before it merges any.
+const MERGED_COUNT_MIN: usize = 200;
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum RecordState {
     Available,
@@ -26,8 +29,8 @@ pub(super) enum RecordState {
         member: Arc<str>,
         deadline_ms: u64,
     },
-    /// The record was released, and becomes available again when its backoff ends at `deadline_ms`.
-    /// The share coordinator stores this state as available.
+    /// The record's delivery has failed, and the record becomes available again when its backoff
+    /// ends at `deadline_ms`. The share coordinator stores this state as available.
     Delayed {
         deadline_ms: u64,
     },
@@ -47,7 +50,7 @@ pub(super) struct Span {
     pub(super) state: RecordState,
     pub(super) delivery_count: i16,
     /// The total number of records in the last delivery that included this span. The share
-    /// coordinator does not store this number, so a loaded span starts with its own size.
+    /// coordinator does not store this number, so it is 0 in a loaded span.
     pub(super) delivery_size: i64,
     /// The id of the last write to the share coordinator that contains a change to this span, or 0
     /// if there is no such write. The write may not be sent or stored yet.
@@ -128,7 +131,7 @@ impl Window {
                         span.state = RecordState::Archived;
                     }
                 });
-                (span.delivery_count, span.delivery_size) = (batch.delivery_count, span.size());
+                span.delivery_count = batch.delivery_count;
             }
         }
         window.settle(WriteId(0));
@@ -171,6 +174,35 @@ impl Window {
             }
             is_equal
         });
+    }
+
+    /// Merges adjacent spans that are stored as done, if there are many. Returns the batches that
+    /// make the share coordinator merge them too.
+    ///
+    /// While one old record is unfinished, the start of the window cannot advance. Every later
+    /// retry, rejection and transaction marker would then leave a span behind, until the spans
+    /// close the window. A merged span is archived and has the highest delivery count of its parts,
+    /// because such a batch replaces those parts in Klamm's coordinator as in Apache Kafka's.
+    pub(super) fn merge_done_spans(&mut self, stored: WriteId) -> Vec<StateBatch> {
+        let can_merge = |one: &Span, other: &Span| {
+            one.is_done() && other.is_done() && one.write.max(other.write) <= stored
+        };
+        let mut batches: Vec<StateBatch> = Vec::new();
+        let pairs = self.spans.windows(2).filter(|pair| can_merge(&pair[0], &pair[1]));
+        if pairs.count() < MERGED_COUNT_MIN {
+            return batches;
+        }
+        self.spans.dedup_by(|next, span| {
+            let is_merged = can_merge(span, next);
+            if is_merged {
+                (span.end, span.state) = (next.end, RecordState::Archived);
+                span.delivery_count = span.delivery_count.max(next.delivery_count);
+                batches.pop_if(|last| last.first_offset == span.first.0);
+                batches.push(span.to_batch());
+            }
+            is_merged
+        });
+        batches
     }
 
     pub(super) fn spans_mut(&mut self) -> &mut [Span] {

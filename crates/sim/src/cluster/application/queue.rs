@@ -10,7 +10,8 @@
 //!   follows a delivery whose acceptance or rejection reached the broker in the same session.
 //! - `no_return`: a poll that begins after the confirmation of such an outcome does not return the
 //!   job.
-//! - `no_loss`: each job that was produced is accepted or rejected, or reaches the delivery limit.
+//! - `no_loss`: each job that was produced is accepted or rejected, however often it fails first.
+//!   The group has no settings, and the first jobs are older than the group.
 //! - `timely`: once the group has caught up, each job is delivered within a second.
 
 use super::testbed::{Testbed, run_testbed};
@@ -34,9 +35,13 @@ use tokio::time::{Instant, sleep, timeout};
 const TOPIC: &str = "jobs";
 const GROUP: &str = "workers";
 const PARTITION_COUNT: usize = 3;
-const DELIVERY_LIMIT: i16 = 10;
+/// Every job with a multiple of this number is released until it has had `FAILURE_COUNT_MAX`
+/// deliveries.
+const STUBBORN: u64 = 50;
+/// No job is released in a later delivery. The number is above Kafka's delivery limit.
+const FAILURE_COUNT_MAX: i16 = 6;
 const SECOND: Duration = Duration::from_secs(1);
-/// Longer than a lock, a request timeout and the backlog together.
+/// Longer than a lock, a backoff, a request timeout and the backlog together.
 const CATCH_UP: Duration = Duration::from_secs(180);
 /// The longest wait of a job for its first delivery, without faults.
 const DELIVERY_MAX: Duration = SECOND;
@@ -51,6 +56,8 @@ counters! {
     redelivered "redelivered" 1_000,
     /// Those among them that `one_holder` could check.
     under_one_leader "under one leader" 1_000,
+    /// Deliveries after the fifth, which Kafka's default would not allow.
+    past_the_limit "past the limit" 100,
     /// Outcomes that were not confirmed.
     unconfirmed "unconfirmed" 10,
 }
@@ -62,7 +69,7 @@ type Leadership = (i32, Option<i32>);
 struct Job {
     sent_at: Instant,
     deliveries: Vec<Delivery>,
-    /// Whether a worker has sent a final outcome, or got its last delivery.
+    /// Whether a worker has sent a final outcome.
     is_finished: bool,
     confirmed_at: Option<Instant>,
 }
@@ -88,10 +95,6 @@ pub fn run_queue(seed: u64, steps: u32) -> crate::Outcome<Counters> {
     let mut counters = Counters::default();
     let outcome = run_testbed(seed, async |mut testbed| {
         testbed.create_topics(&[NewTopic::new(TOPIC, PARTITION_COUNT as i32, 3)]).await?;
-        let limit = DELIVERY_LIMIT.to_string();
-        let configs =
-            [("share.auto.offset.reset", "earliest"), ("share.delivery.count.limit", &limit)];
-        testbed.configure_group(GROUP, &configs).await?;
         sleep(SECOND).await;
         let queue = Queue {
             parts: testbed.cluster.parts.clone(),
@@ -190,14 +193,17 @@ impl Queue {
             let mut confirmations = Vec::new();
             for (record, index) in records.into_iter().zip(indexes) {
                 sleep(Duration::from_millis(between(&random, 0, 20))).await;
+                let id = record.value.clone().unwrap_or_default();
+                let is_stubborn = str::from_utf8(&id)?.parse::<u64>()? % STUBBORN == 0;
                 let outcome = match () {
+                    () if record.delivery_count() > FAILURE_COUNT_MAX => Outcome::Accept,
+                    () if is_stubborn => Outcome::Release,
                     () if happens(&random, 15) => Outcome::Release,
                     () if happens(&random, 5) => Outcome::Reject,
                     () => Outcome::Accept,
                 };
-                let (id, is_final) =
-                    (record.value.clone().unwrap_or_default(), outcome != Outcome::Release);
-                self.job(&id).is_finished |= is_final || record.delivery_count() >= DELIVERY_LIMIT;
+                let is_final = outcome != Outcome::Release;
+                self.job(&id).is_finished |= is_final;
                 confirmations.push((id, index, is_final, record.acknowledge(outcome)));
             }
             for (id, index, is_final, confirmation) in confirmations {
@@ -233,6 +239,7 @@ impl Queue {
             return Err(self.violate("no_return", format!("{event}, confirmed {age:?} ago")));
         }
         self.counters.borrow_mut().redelivered += u64::from(!job.deliveries.is_empty());
+        self.counters.borrow_mut().past_the_limit += u64::from(record.delivery_count() > 5);
         job.deliveries.push(Delivery {
             appended_in: (partition, record.leader_epoch),
             count: record.delivery_count(),

@@ -12,7 +12,6 @@ const TOPIC: &str = "dlq.g";
 async fn start_queue(topic: &str) -> (Cluster, Worker) {
     let cluster = start_cluster().await;
     configure_group(&cluster, "errors.deadletterqueue.topic.name", topic).await;
-    configure_group(&cluster, "share.auto.offset.reset", "earliest").await;
     produce(&cluster, 4).await;
     let mut worker = Worker::connect(&cluster, "a").await;
     assert_eq!(worker.fetch(10).await, [(0, 3, 1)]);
@@ -20,7 +19,7 @@ async fn start_queue(topic: &str) -> (Cluster, Worker) {
 }
 
 /// The value and the header values of each dead letter.
-async fn letters(cluster: &Cluster) -> Vec<String> {
+pub(super) async fn letters(cluster: &Cluster) -> Vec<String> {
     let mut replicas = cluster.brokers.iter().flat_map(|node| broker(node).partitions.all());
     let leader = replicas.find(|it| it.topic_partition().topic.as_str() == TOPIC && it.is_leader());
     let read = replica::ClientRead {

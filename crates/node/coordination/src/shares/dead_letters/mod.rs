@@ -1,8 +1,9 @@
 //! The task that writes the dead letters of a share partition (KIP-1191).
 //!
 //! Departs from Kafka, which archives the records after five attempts: the write is retried while
-//! its error is retriable. After any other error, the offsets are logged, counted and archived:
-//! all of them if the topic is unusable, and otherwise only that of the letter which it refuses.
+//! its error is retriable. Any other error affects all letters if the topic is unusable, and
+//! otherwise only the letter that the topic refuses. The core then decides which of those records
+//! are delivered again, and which are archived without a letter.
 
 mod batch;
 mod isolation;
@@ -66,14 +67,11 @@ impl LedShare {
                     (pending.into_iter().map(|it| it.offsets).collect(), Some(reason))
                 }
             };
-            if let Some(reason) = &refusal {
-                let offsets = offsets.iter().map(|it| format!("{}-{}", it.start, it.end.0 - 1));
-                let offsets = Vec::from_iter(offsets).join(",");
-                error!(group, %partition, offsets, reason, "archived records without dead letters");
-                self.report_dropped_letters(reason);
-            }
             (failure_count, isolation) = (0, isolation.widened());
-            self.archive_dead_letters(offsets, refusal.is_none());
+            match refusal {
+                None => self.on_letters_written(offsets),
+                Some(reason) => self.on_letters_refused(offsets, &reason),
+            }
         }
     }
 
@@ -89,14 +87,37 @@ impl LedShare {
         state.is_writing_dead_letters.then_some(pending)
     }
 
-    fn archive_dead_letters(self: &Arc<Self>, offsets: Vec<Range<Offset>>, is_written: bool) {
+    fn on_letters_written(self: &Arc<Self>, offsets: Vec<Range<Offset>>) {
         let count = size_of_all(&offsets);
-        self.owner.counters.count_dead_letters(&self.key.group, |counts| {
-            *if is_written { &mut counts.written } else { &mut counts.dropped } += count;
+        self.owner.counters.count_dead_letters(&self.key.group, |counts| counts.written += count);
+        let state = &mut *self.lock();
+        state.letter_refusal = None;
+        self.change(state, |core, _| {
+            offsets.into_iter().for_each(|it| core.on_dead_letters_written(it));
         });
-        self.change(&mut self.lock(), |core, _| {
-            offsets.into_iter().for_each(|it| core.archive_dead_letters(it, is_written));
+    }
+
+    fn on_letters_refused(self: &Arc<Self>, offsets: Vec<Range<Offset>>, reason: &str) {
+        let now_ms = self.owner.environment.clock.monotonic_ms();
+        let mut state = self.lock();
+        state.letter_refusal = Some(reason.to_owned());
+        let archived = self.change(&mut state, |core, settings| {
+            let refuse = |range| core.on_dead_letters_refused(settings, now_ms, range);
+            Vec::from_iter(offsets.into_iter().flat_map(refuse))
         });
+        // Without a backoff, the other records are available again, and no write announces that.
+        state.notify_fetches();
+        drop(state);
+        let Some(archived) = archived.filter(|archived| !archived.is_empty()) else {
+            return;
+        };
+        let count = size_of_all(&archived);
+        self.owner.counters.count_dead_letters(&self.key.group, |counts| counts.dropped += count);
+        let offsets = archived.iter().map(|it| format!("{}-{}", it.start, it.end.0 - 1));
+        let offsets = Vec::from_iter(offsets).join(",");
+        let (group, partition) = (self.key.group.as_str(), &self.name);
+        error!(group, %partition, offsets, reason, "archived records without dead letters");
+        self.report_dropped_letters(reason);
     }
 
     /// Writes as many of the letters as fit into a batch, and returns their offsets. The text is
