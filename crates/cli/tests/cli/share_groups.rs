@@ -28,6 +28,8 @@ fn start_with_dead_letters(name: &str) -> Cluster {
 #[test]
 fn records_are_printed_released_and_rejected_and_the_group_is_described_and_deleted() {
     let cluster = start("share-console");
+    // With a backoff, the order of the deliveries would depend on the speed of the tools.
+    cluster.run("configs", "--alter --group g --add-config share.release.backoff.ms=0").succeeded();
     let consume = |arguments: &str, expected: &str| {
         let common = "--topic t --group g --formatter-property print.delivery=true";
         let ran = cluster.run("console-share-consumer", &format!("{common} {arguments}"));
