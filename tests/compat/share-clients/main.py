@@ -34,6 +34,8 @@ class Node(Launcher):
         keys = [f"{topic}.{key}" for topic in internal for key in ("replication.factor", "num.partitions")]
         intervals = ("group.share.heartbeat.interval.ms", "group.share.min.heartbeat.interval.ms")
         own = dict.fromkeys([*keys, "share.coordinator.state.topic.min.isr"], 1)
+        # A worker ends after two idle seconds, which a backoff could use up. Kafka ignores the key.
+        own["klamm.share.release.backoff.ms"] = 0
         return super().properties(node) | own | dict.fromkeys(intervals, 500)
 
     def tool(self, name, *arguments):
