@@ -42,7 +42,7 @@ pub(super) const RESOURCE_GROUP_KEYS: &[ConfigKey] = keys! {
         "Time for which a record stays locked for the member of the group that acquired it.";
     #[internal]
     "share.release.backoff.max.ms", Int, Is("60000"), AtLeast(0), ClusterWide, Used,
-        "Upper bound for the delay before a record is delivered again. Apache Kafka 4.4 lacks this key.";
+        "Upper bound for the delay before a retry. Apache Kafka 4.4 lacks this key.";
     #[internal]
     "share.release.backoff.ms", Int, Is("1000"), AtLeast(0), ClusterWide, Used,
         "Delay before a released record is delivered again, doubled for each further delivery. \

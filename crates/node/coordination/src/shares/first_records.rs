@@ -2,7 +2,7 @@
 //!
 //! The start offset is part of the initial state, instead of being left to the partition's leader.
 //! A leader could not tell a new state from one that Apache Kafka has served without storing a
-//! start offset. Such a group has skipped the earlier records on purpose, and must not get them now.
+//! start offset. Such a group has skipped the earlier records on purpose, so it must not get them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

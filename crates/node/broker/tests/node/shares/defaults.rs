@@ -59,8 +59,9 @@ async fn a_failing_job_is_reported_and_outlives_its_leader_while_other_jobs_are_
     fail(&mut worker, 1..=4).await;
     assert_eq!(findings(&cluster), []);
     fail(&mut worker, 5..=12).await;
-    let message = "The workers of share group \"g\" have failed on the record at offset 0 of t-0 at \
-                   least 5 times. The broker keeps retrying, and also delivers the other records.";
+    let message = "The workers of share group \"g\" have failed on the record at offset 0 of t-0 \
+                   at least 5 times. The broker keeps retrying, and also delivers the other \
+                   records.";
     assert_eq!(findings(&cluster), [("failing-jobs", false, message.to_owned())]);
 
     produce_batch(&cluster, 1_000).await;
