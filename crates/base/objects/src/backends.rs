@@ -1,4 +1,7 @@
 //! Builds the client of each kind of store, from the `storage.*` keys of Aiven's plugin.
+//!
+//! Invariant: no environment variable replaces a configured credential, because the variable may be
+//! meant for another program.
 
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -9,7 +12,9 @@ use object_store::aws::{AmazonS3Builder, Checksum};
 use object_store::azure::{AzureConfigKey, MicrosoftAzureBuilder};
 use object_store::gcp::{GcpCredential, GoogleCloudStorageBuilder};
 use object_store::local::LocalFileSystem;
-use object_store::{Attribute, Attributes, ObjectStore, RetryConfig, StaticCredentialProvider};
+use object_store::{
+    Attribute, Attributes, BackoffConfig, ObjectStore, RetryConfig, StaticCredentialProvider,
+};
 use security::ConfigMap;
 
 use crate::aws::{CredentialsConfig, Source, amazon_endpoint, bucket_endpoint, region_of};
@@ -27,6 +32,8 @@ const PART_BYTES_MIN: usize = 5 << 20;
 #[derive(Debug)]
 pub(crate) struct Backend {
     pub(crate) store: Arc<dyn ObjectStore>,
+    /// The same store with the retries of [`upload_retry`].
+    pub(crate) uploads: Arc<dyn ObjectStore>,
     /// A client that deletes one object per request, and whether the store lacks DeleteObjects.
     pub(crate) single_deletes: Option<(Arc<dyn ObjectStore>, AtomicBool)>,
     pub(crate) part_bytes: usize,
@@ -44,23 +51,29 @@ impl Backend {
         environment: &ConfigMap,
     ) -> Result<Self, BoxError> {
         let http = || Http::new(environment, None, RESPONSE_BYTES_MAX);
-        let root = options.get("root").filter(|_| scheme == "file").map(PathBuf::from);
+        let root = root_of(scheme, options);
         let mut single_deletes = None;
-        let store: Arc<dyn ObjectStore> = match (scheme, &root) {
+        let [store, uploads]: [Arc<dyn ObjectStore>; 2] = match (scheme, &root) {
             ("s3", _) => {
                 let builder = s3(options, environment, http()?)?;
                 let singly = builder.clone().with_disable_bulk_delete(true).build()?;
                 single_deletes = Some((Arc::new(singly) as _, AtomicBool::new(false)));
-                Arc::new(builder.build()?)
+                let uploads = builder.clone().with_retry(upload_retry()).build()?;
+                [Arc::new(builder.build()?), Arc::new(uploads)]
             }
-            ("az", _) => Arc::new(azure(options, http()?)?.build()?),
-            ("gs", _) => Arc::new(gcs(options, environment, http()?)?.build()?),
+            ("az", _) => {
+                let builder = azure(options, environment, http()?)?;
+                let uploads = builder.clone().with_retry(upload_retry()).build()?;
+                [Arc::new(builder.build()?), Arc::new(uploads)]
+            }
+            ("gs", _) => {
+                let builder = gcs(options, environment, http()?)?;
+                let uploads = builder.clone().with_retry(upload_retry()).build()?;
+                [Arc::new(builder.build()?), Arc::new(uploads)]
+            }
             (_, Some(root)) => {
-                if options.get("create") == Some("true") {
-                    std::fs::create_dir_all(root)
-                        .map_err(|it| format!("create {}: {it}", root.display()))?;
-                }
-                Arc::new(LocalFileSystem::new_with_prefix(root)?.with_fsync(true))
+                let store = Arc::new(LocalFileSystem::new_with_prefix(root)?.with_fsync(true));
+                [Arc::clone(&store) as _, store]
             }
             _ => return Err("the directory is not set".into()),
         };
@@ -74,8 +87,13 @@ impl Backend {
         let attributes =
             class.map(|it| (Attribute::StorageClass, it.to_owned())).into_iter().collect();
         let part_bytes = part_bytes.unwrap_or(PART_BYTES_DEFAULT).max(PART_BYTES_MIN);
-        Ok(Self { store, single_deletes, part_bytes, attributes, root })
+        Ok(Self { store, uploads, single_deletes, part_bytes, attributes, root })
     }
+}
+
+/// The directory, if the store is one.
+pub(crate) fn root_of(scheme: &str, options: &ConfigMap) -> Option<PathBuf> {
+    options.get("root").filter(|_| scheme == "file").map(PathBuf::from)
 }
 
 /// Few retries, because the callers have their own backoff and report the failure. The time allows
@@ -86,6 +104,17 @@ fn retry() -> RetryConfig {
         retry_timeout: Duration::from_secs(180),
         ..RetryConfig::default()
     }
+}
+
+/// One failed request makes the caller repeat a whole segment, so a request of an upload is retried
+/// for at least 10 s, and typically for half a minute.
+fn upload_retry() -> RetryConfig {
+    let backoff = BackoffConfig {
+        init_backoff: Duration::from_millis(500),
+        max_backoff: Duration::from_secs(3),
+        base: 2.0,
+    };
+    RetryConfig { backoff, max_retries: 20, ..retry() }
 }
 
 /// Only Aiven's plugin for S3 has a key for this.
@@ -113,12 +142,12 @@ fn s3(
 
     // The keys take the place of the variables, and with them of all later sources.
     let mut environment = environment.clone();
-    if options.get("aws.access.key.id").is_some() {
-        for key in ["aws.access.key.id", "aws.secret.access.key", "aws.session.token"] {
-            let variable = key.replace('.', "_").to_ascii_uppercase();
+    for key in ["aws.access.key.id", "aws.secret.access.key", "aws.session.token"] {
+        let variable = key.replace('.', "_").to_ascii_uppercase();
+        if options.get("aws.access.key.id").is_some() {
             environment.remove(&variable);
-            environment.extend(options.get(key).map(|value| (variable, value.to_owned())));
         }
+        environment.extend(options.get(key).map(|value| (variable, value.to_owned())));
     }
     let provider = options.get("aws.credentials.provider.class").unwrap_or("Default");
     let credentials = CredentialsConfig {
@@ -150,21 +179,29 @@ fn s3(
     Ok(builder)
 }
 
-fn azure(options: &ConfigMap, http: Http) -> Result<MicrosoftAzureBuilder, BoxError> {
+fn azure(
+    options: &ConfigMap,
+    environment: &ConfigMap,
+    http: Http,
+) -> Result<MicrosoftAzureBuilder, BoxError> {
     let parts = options.get("azure.connection.string").unwrap_or_default().split(';');
     let connection = ConfigMap::from_iter(parts.filter_map(|part| part.trim().split_once('=')));
     let value = |key, part| options.get(key).or(connection.get(part));
-    let mut builder = MicrosoftAzureBuilder::from_env()
-        .with_container_name(name(options, "azure.container.name")?)
-        .with_retry(retry());
-    for (key, value) in [
+    let (access_key, signature) = (
+        value("azure.account.key", "AccountKey"),
+        value("azure.sas.token", "SharedAccessSignature"),
+    );
+    let configured = [
+        (AzureConfigKey::ContainerName, Some(name(options, "azure.container.name")?)),
         (AzureConfigKey::AccountName, value("azure.account.name", "AccountName")),
-        (AzureConfigKey::AccessKey, value("azure.account.key", "AccountKey")),
-        (AzureConfigKey::SasKey, value("azure.sas.token", "SharedAccessSignature")),
-    ] {
-        if let Some(value) = value {
-            builder = builder.with_config(key, value);
-        }
+        (AzureConfigKey::AccessKey, access_key),
+        (AzureConfigKey::SasKey, signature),
+    ];
+    let mut settings = azure_variables(environment, access_key.or(signature).is_some());
+    settings.extend(configured.into_iter().filter_map(|(key, value)| Some((key, value?))));
+    let mut builder = MicrosoftAzureBuilder::new().with_retry(retry());
+    for (key, value) in settings {
+        builder = builder.with_config(key, value);
     }
     let in_other_cloud = connection.get("AccountName").zip(connection.get("EndpointSuffix"));
     let in_other_cloud =
@@ -179,6 +216,34 @@ fn azure(options: &ConfigMap, http: Http) -> Result<MicrosoftAzureBuilder, BoxEr
     let cloud = Cloud::Azure { credentials: Arc::clone(&credentials) };
     let dialect = Dialect { cloud, http, sends_checksums: sends_checksums(options) };
     Ok(builder.with_credentials(credentials).with_http_connector(dialect))
+}
+
+/// The library's settings in the environment. With `has_secret`, a key or a signature is
+/// configured, so the variables that select credentials are left out.
+fn azure_variables(environment: &ConfigMap, has_secret: bool) -> Vec<(AzureConfigKey, &str)> {
+    use AzureConfigKey::{
+        AccessKey, AccountName, CredentialType, EncryptionKey, Endpoint, MsiEndpoint, SasKey,
+        UseFabricEndpoint,
+    };
+
+    let named = environment.iter().filter_map(|(name, value)| {
+        let key = match name.as_str() {
+            "IDENTITY_ENDPOINT" => MsiEndpoint,
+            _ if name.starts_with("AZURE_") => name.to_ascii_lowercase().parse().ok()?,
+            _ => return None,
+        };
+        (!value.is_empty()).then_some((key, value.as_str()))
+    });
+    let mut variables = Vec::from_iter(named);
+    let has = |wanted| variables.iter().any(|(key, _)| *key == wanted);
+    if has_secret {
+        let harmless = [AccountName, Endpoint, UseFabricEndpoint, EncryptionKey];
+        variables.retain(|(key, _)| harmless.contains(key));
+    } else if has(SasKey) && !has(AccessKey) && !has(CredentialType) {
+        // The library would prefer a workload identity, which AKS injects into every pod.
+        variables.push((CredentialType, "sas_token"));
+    }
+    variables
 }
 
 fn gcs(
@@ -196,13 +261,13 @@ fn gcs(
         false => google::provider(options, environment, &http)?,
     };
     let dialect = Dialect { cloud: Cloud::Google, http, sends_checksums: sends_checksums(options) };
-    let mut builder = GoogleCloudStorageBuilder::from_env()
+    let mut builder = GoogleCloudStorageBuilder::new()
         .with_bucket_name(name(options, "gcs.bucket.name")?)
         .with_skip_signature(is_anonymous)
         .with_credentials(credentials)
         .with_http_connector(dialect)
         .with_retry(retry());
-    if let Some(url) = options.get("gcs.endpoint.url") {
+    if let Some(url) = options.get("gcs.endpoint.url").or(environment.get("GOOGLE_BASE_URL")) {
         builder = builder.with_base_url(&parse_endpoint(url).ok_or("the endpoint is invalid")?);
     }
     Ok(builder)

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::atomic::Ordering;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
 use bytes::Bytes;
@@ -24,8 +24,13 @@ use tokio::task::JoinHandle;
 use tokio_util::task::AbortOnDropHandle;
 
 use crate::aws::summarize;
-use crate::backends::Backend;
+use crate::backends::{Backend, root_of};
+use crate::directory::{check_root, create_private_directory, create_root};
 use crate::platform::priority_lowering;
+use crate::refusals::{
+    forbids_overwriting, is_bad_request, is_denied, is_missing, lacks_bulk_deletes,
+    lacks_conditions,
+};
 use crate::{Listed, Listing, Replaced, Store, StoreError, StoreFuture, Upload, Version, child_of};
 
 const THREAD_COUNT_MAX: usize = 4;
@@ -33,10 +38,6 @@ const THREAD_COUNT_MAX: usize = 4;
 const NICENESS: i32 = 5;
 /// The parts of one object that are sent at a time.
 const PART_COUNT_MAX: usize = 2;
-/// The words for a missing object: of S3 and GCS, of an emulator of GCS, and of Azure, also within
-/// a batch.
-const MISSING_WORDS: [&str; 4] =
-    ["<Code>NoSuchKey<", "\"notFound\"", "BlobNotFound", "specified blob does not exist"];
 
 #[derive(Debug)]
 struct Client(Arc<Shared>);
@@ -48,6 +49,7 @@ struct Shared {
     environment: ConfigMap,
     /// Built for the first request, and again until that succeeds.
     backend: OnceCell<Backend>,
+    expects_objects: AtomicBool,
 }
 
 /// The bytes go to a task, which aborts the upload unless they end with `None`.
@@ -59,7 +61,8 @@ struct Streaming {
 /// The store with this scheme: `s3`, `az`, `gs` or `file`. `options` has the `storage.*` keys of
 /// Aiven's plugin. It sends no request; invalid options fail every later one.
 pub fn open(scheme: &'static str, options: ConfigMap, environment: ConfigMap) -> Arc<dyn Store> {
-    Arc::new(Client(Arc::new(Shared { scheme, options, environment, backend: OnceCell::new() })))
+    let (backend, expects_objects) = (OnceCell::new(), AtomicBool::new(false));
+    Arc::new(Client(Arc::new(Shared { scheme, options, environment, backend, expects_objects })))
 }
 
 fn runtime() -> Handle {
@@ -109,12 +112,7 @@ impl Store for Client {
 
     fn children(&self, folder: String) -> StoreFuture<'_, BTreeSet<String>> {
         let shared = Arc::clone(&self.0);
-        run(async move {
-            let (store, parent) = (&shared.backend().await?.store, path(&folder)?);
-            let found = store.list_with_delimiter(Some(&parent)).await.map_err(failed)?;
-            let keys = found.objects.iter().map(|it| &it.location).chain(&found.common_prefixes);
-            Ok(keys.filter_map(|key| child_of(&folder, key.as_ref())).collect_set())
-        })
+        run(async move { shared.children(&folder).await })
     }
 
     fn delete(&self, keys: Vec<String>) -> StoreFuture<'_, ()> {
@@ -131,9 +129,13 @@ impl Store for Client {
                 let age_ms = (now_ms - it.last_modified.timestamp_millis()).try_into().unwrap_or(0);
                 (it.location.into(), Listed { size: it.size, age_ms })
             });
-            let listing = listing.try_collect().await.map_err(failed)?;
+            let listing = listing.try_collect().await.map_err(listing_failed)?;
             shared.backend().await.map(|_| listing)
         })
+    }
+
+    fn expect_objects(&self, is_expected: bool) {
+        self.0.expects_objects.store(is_expected, Ordering::Relaxed);
     }
 
     fn runtime(&self) -> Handle {
@@ -142,14 +144,30 @@ impl Store for Client {
 }
 
 impl Shared {
-    /// Fails if a directory has disappeared, so that its objects do not count as missing. A request
-    /// that may have found nothing therefore calls it again.
+    /// Fails if a directory or its volume has disappeared, so that its objects do not count as
+    /// missing. A request that may have found nothing therefore calls it again.
     async fn backend(&self) -> Result<&Backend, StoreError> {
+        if let Some(root) = root_of(self.scheme, &self.options) {
+            let creates = self.options.get("create") == Some("true") && !self.backend.initialized();
+            let prepare = if creates { create_root } else { check_root };
+            let expects_objects = self.expects_objects.load(Ordering::Relaxed);
+            let prepared = tokio::task::spawn_blocking(move || prepare(&root, expects_objects));
+            prepared.await.map_err(failed)?.map_err(StoreError::Failed)?;
+        }
         let build = async || Backend::new(self.scheme, &self.options, &self.environment);
-        let backend = self.backend.get_or_try_init(build).await.map_err(failed)?;
-        if let Some(root) = backend.root.clone() {
-            let check = move || root.metadata().map_err(|it| format!("{}: {it}", root.display()));
-            tokio::task::spawn_blocking(check).await.map_err(failed)?.map_err(failed)?;
+        self.backend.get_or_try_init(build).await.map_err(failed)
+    }
+
+    /// Also creates the key's folder in a directory, which `object_store` would open to all users.
+    async fn backend_to_write(&self, key: &str) -> Result<&Backend, StoreError> {
+        let backend = self.backend().await?;
+        if let Some((root, (folder, _))) = backend.root.as_ref().zip(key.rsplit_once('/')) {
+            let folder = root.join(folder);
+            let create = move || {
+                let created = create_private_directory(&folder);
+                created.map_err(|error| format!("create {}: {error}", folder.display()))
+            };
+            tokio::task::spawn_blocking(create).await.map_err(failed)?.map_err(failed)?;
         }
         Ok(backend)
     }
@@ -184,11 +202,27 @@ impl Shared {
             Err(error) if is_missing(&error, root.is_some()) => {
                 return self.backend().await.map(|_| None);
             }
+            // S3 denies the read of a missing object unless the reader may list the whole bucket.
+            Err(error) if is_denied(&error) => {
+                let folder = key.rsplit_once('/').map_or("", |(folder, _)| folder);
+                return match self.children(folder).await {
+                    Ok(keys) if !keys.contains(key) => Ok(None),
+                    Err(StoreError::Unlistable(_)) => Ok(None),
+                    _ => Err(failed(error)),
+                };
+            }
             Err(error) => return Err(failed(error)),
         };
         let (e_tag, version) = (response.meta.e_tag.clone(), response.meta.version.clone());
         let bytes = response.bytes().await.map_err(failed)?;
         Ok(Some((bytes.into(), Version(UpdateVersion { e_tag, version }))))
+    }
+
+    async fn children(&self, folder: &str) -> Result<BTreeSet<String>, StoreError> {
+        let (store, parent) = (&self.backend().await?.store, path(folder)?);
+        let found = store.list_with_delimiter(Some(&parent)).await.map_err(listing_failed)?;
+        let keys = found.objects.iter().map(|it| &it.location).chain(&found.common_prefixes);
+        Ok(keys.filter_map(|key| child_of(folder, key.as_ref())).collect_set())
     }
 
     async fn replace(
@@ -199,11 +233,12 @@ impl Shared {
     ) -> Result<Replaced, StoreError> {
         use object_store::Error::{AlreadyExists, Precondition};
 
-        let (Backend { store, root, .. }, path) = (self.backend().await?, path(key)?);
+        let (path, Backend { store, root, .. }) = (path(key)?, self.backend_to_write(key).await?);
         let put =
             async |mode: PutMode| store.put_opts(&path, bytes.clone().into(), mode.into()).await;
         let has_changed =
             async || self.get_versioned(key).await.map(|it| it.map(|(_, version)| version) != read);
+        let is_forbidden = |error: &_| read.is_some() && forbids_overwriting(error);
         let mut _lock = None;
         let replaced = match root.as_ref().map(|root| root.join(format!("{key}#0"))) {
             // A file system has no conditional write, so its writers take turns.
@@ -221,9 +256,17 @@ impl Shared {
                 for condition in [read.clone(), read.clone().map(unquoted)] {
                     match put(condition.map_or(PutMode::Create, |it| PutMode::Update(it.0))).await {
                         Ok(_) => return Ok(Replaced::Yes),
+                        Err(error) if is_forbidden(&error) => {
+                            let has_changed = has_changed().await?;
+                            return Ok(if has_changed {
+                                Replaced::No
+                            } else {
+                                Replaced::Forbidden
+                            });
+                        }
                         Err(AlreadyExists { .. }) => return Ok(Replaced::No),
                         Err(Precondition { .. }) => {}
-                        Err(error) if is_unsupported(&error) => {}
+                        Err(error) if lacks_conditions(&error) => {}
                         Err(error) => return Err(failed(error)),
                     }
                     if has_changed().await? {
@@ -233,7 +276,10 @@ impl Shared {
                 Replaced::Unconditionally
             }
         };
-        put(PutMode::Overwrite).await.map(|_| replaced).map_err(failed)
+        match put(PutMode::Overwrite).await {
+            Err(error) if is_forbidden(&error) => Ok(Replaced::Forbidden),
+            written => written.map(|_| replaced).map_err(failed),
+        }
     }
 
     async fn upload(
@@ -241,13 +287,14 @@ impl Shared {
         key: &str,
         mut receiver: mpsc::Receiver<Option<Vec<u8>>>,
     ) -> Result<(), StoreError> {
-        let (Backend { store, part_bytes, attributes, .. }, path) =
-            (self.backend().await?, path(key)?);
+        let (path, Backend { uploads: store, part_bytes, attributes, .. }) =
+            (path(key)?, self.backend().await?);
         let mut next =
             async || receiver.recv().await.ok_or_else(|| failed("the upload was aborted"));
         let (mut first, mut size) = (Vec::new(), 0);
         while size <= *part_bytes {
             let Some(bytes) = next().await? else {
+                self.backend_to_write(key).await?;
                 let put =
                     store.put_opts(&path, PutPayload::from_iter(first), attributes.clone().into());
                 return put.await.map(drop).map_err(failed);
@@ -255,6 +302,7 @@ impl Shared {
             size += bytes.len();
             first.push(Bytes::from(bytes));
         }
+        self.backend_to_write(key).await?;
         let upload = store.put_multipart_opts(&path, attributes.clone().into()).await;
         let mut upload = WriteMultipart::new_with_chunk_size(upload.map_err(failed)?, *part_bytes);
         first.into_iter().for_each(|bytes| upload.put(bytes));
@@ -281,16 +329,20 @@ impl Shared {
                 delete_with(&**singly).await.map_err(failed)?;
             }
             fallback => match (delete_with(&*backend.store).await, fallback) {
-                (Err(error), Some((singly, is_needed))) if is_unsupported(&error) => {
+                (Err(error), Some((singly, is_needed)))
+                    if lacks_bulk_deletes(&error) || is_bad_request(&error) =>
+                {
                     delete_with(&**singly).await.map_err(failed)?;
-                    is_needed.store(true, Ordering::Relaxed);
+                    // Other errors may be temporary, so the next deletion tries a batch again.
+                    is_needed.store(lacks_bulk_deletes(&error), Ordering::Relaxed);
                 }
                 (deleted, _) => deleted.map_err(failed)?,
             },
         }
         if let Some(root) = &backend.root {
-            // A killed upload leaves its staging file, which `object_store` does not show.
-            let staged = Vec::from_iter(keys.iter().map(|key| root.join(format!("{key}#1"))));
+            // `object_store` shows neither a lock file nor the staging file of a killed upload.
+            let hidden = keys.iter().flat_map(|key| [format!("{key}#0"), format!("{key}#1")]);
+            let staged = Vec::from_iter(hidden.map(|name| root.join(name)));
             let remove = move || staged.iter().for_each(|file| drop(std::fs::remove_file(file)));
             tokio::task::spawn_blocking(remove).await.map_err(failed)?;
         }
@@ -349,29 +401,15 @@ async fn delete_all(
 
 /// None if the file system has no locks. `object_store` lists no file whose name ends with `#0`.
 fn lock(path: &std::path::Path) -> Option<std::fs::File> {
-    std::fs::create_dir_all(path.parent()?).ok()?;
     let file = std::fs::File::options().create(true).append(true).open(path).ok()?;
     file.lock().ok().map(|()| file)
 }
 
-/// A missing bucket and a gateway without a route have the same status as a missing object.
-fn is_missing(error: &object_store::Error, is_directory: bool) -> bool {
-    let object_store::Error::NotFound { source, .. } = error else {
-        // Unlike S3, some stores report a missing key in the response to DeleteObjects.
-        return error.to_string().ends_with("(code: NoSuchKey)");
-    };
-    let text = source.to_string();
-    let says = |words: &[&str]| words.iter().any(|words| text.contains(words));
-    is_directory || says(&MISSING_WORDS) && !says(&["?delete"])
-}
-
-/// Whether the store has rejected the kind of request. The library keeps the status only as text.
-fn is_unsupported(error: &object_store::Error) -> bool {
-    let text = error.to_string();
-    let statuses = ["400 Bad Request", "405 Method Not Allowed", "501 Not Implemented"];
-    let is_bulk_unknown = text.contains("?delete") && text.contains("<Code>NoSuchKey<");
-    let lacks_version = ["ETag required", "Version required"].iter().any(|it| text.contains(it));
-    is_bulk_unknown || lacks_version || statuses.iter().any(|status| text.contains(status))
+fn listing_failed(error: object_store::Error) -> StoreError {
+    match is_denied(&error) {
+        true => StoreError::Unlistable(failed(error).to_string()),
+        false => failed(error),
+    }
 }
 
 /// Drops the queries of URLs, in which Azure's requests have their token.
@@ -388,7 +426,10 @@ fn failed(error: impl std::fmt::Display) -> StoreError {
 
 #[cfg(test)]
 mod tests {
+    use std::os::unix::fs::PermissionsExt;
+
     use super::*;
+    use crate::tests::upload;
 
     #[tokio::test]
     async fn a_directory_has_an_object_only_after_its_whole_upload() {
@@ -435,6 +476,60 @@ mod tests {
         assert_eq!(replace("other", Some(read)).await, Ok(Replaced::No));
         assert_eq!(store.children(String::new()).await, Ok(["a".into()].into()));
         assert_eq!(store.children("a".into()).await, Ok(["a/key".into()].into()));
+    }
+
+    #[tokio::test]
+    async fn an_empty_directory_is_refused_once_objects_are_expected() {
+        let directory = tempfile::tempdir().unwrap();
+        let (root, volume) = (directory.path().join("store"), directory.path().join("volume"));
+        let options = [("root", root.to_str().unwrap()), ("create", "true")];
+        let open = || open("file", ConfigMap::from_iter(options), ConfigMap::default());
+        let running = open();
+        upload(&*running, "bytes").await.unwrap();
+        running.replace("klamm-owner-a".into(), Vec::new(), None).await.unwrap();
+        std::fs::rename(&root, &volume).unwrap();
+        let restarted = open();
+        for store in [&running, &restarted] {
+            store.expect_objects(true);
+            assert!(upload(&**store, "bytes").await.is_err() && !root.exists());
+        }
+
+        std::fs::create_dir_all(root.join("lost+found")).unwrap();
+        std::fs::write(root.join("NOT_MOUNTED"), "").unwrap();
+        for store in [&running, &restarted] {
+            let error = upload(&**store, "bytes").await.unwrap_err();
+            assert!(error.to_string().contains("mount"), "{error}");
+            assert_eq!(store.get("key".into(), None).await, Err(error.clone()));
+            assert_eq!(store.delete(vec!["key".into()]).await, Err(error.clone()));
+            assert_eq!(store.replace("a/b".into(), Vec::new(), None).await, Err(error));
+        }
+        assert_eq!(root.read_dir().unwrap().count(), 2);
+
+        std::fs::write(root.join("klamm-new-store"), "").unwrap();
+        upload(&*restarted, "new").await.unwrap();
+        std::fs::remove_dir_all(&root).unwrap();
+        std::fs::rename(&volume, &root).unwrap();
+        assert_eq!(running.get("key".into(), None).await, Ok(b"bytes".into()));
+    }
+
+    #[tokio::test]
+    async fn new_directories_are_closed_to_other_users_and_existing_ones_keep_their_mode() {
+        let directory = tempfile::tempdir().unwrap();
+        std::fs::set_permissions(&directory, PermissionsExt::from_mode(0o755)).unwrap();
+        let root = directory.path().join("new/store");
+        let options = [("root", root.to_str().unwrap()), ("create", "true")];
+        let store = open("file", ConfigMap::from_iter(options), ConfigMap::default());
+        for (key, size) in [("small/0/key", 1), ("large/0/key", 9 << 20)] {
+            let mut object = store.create(key.into());
+            object.write(vec![0; size]).await.unwrap();
+            object.finish().await.unwrap();
+        }
+        store.replace("replaced/0/key".into(), Vec::new(), None).await.unwrap();
+        let others = |folder| root.join(folder).metadata().unwrap().permissions().mode() & 0o7;
+        for folder in [".", "small", "small/0", "large/0", "replaced/0"] {
+            assert_eq!(others(folder), 0, "{folder}");
+        }
+        assert_eq!(others("../.."), 0o5);
     }
 
     #[test]

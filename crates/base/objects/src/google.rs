@@ -22,13 +22,6 @@ use crate::http::{BoxError, Http};
 use crate::renewal::{Provider, RENEWAL_MARGIN, renewing};
 
 const SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
-/// The variables with the path of a file, in the order in which they count.
-const PATH_VARIABLES: [&str; 4] = [
-    "GOOGLE_SERVICE_ACCOUNT",
-    "GOOGLE_SERVICE_ACCOUNT_PATH",
-    "SERVICE_ACCOUNT",
-    "GOOGLE_APPLICATION_CREDENTIALS",
-];
 
 struct ExternalAccount {
     file: Value,
@@ -44,10 +37,15 @@ pub(crate) fn provider(
     environment: &ConfigMap,
     http: &Http,
 ) -> Result<Provider<GcpCredential>, BoxError> {
-    let inline = options.get("gcs.credentials.json");
-    let inline = inline.or(environment.get("GOOGLE_SERVICE_ACCOUNT_KEY")).map(str::to_owned);
-    let named = options.get("gcs.credentials.path");
-    let named = named.or_else(|| PATH_VARIABLES.iter().find_map(|name| environment.get(name)));
+    let variable = |name| environment.get(name).filter(|value| !value.is_empty());
+    let (inline, named) =
+        match (options.get("gcs.credentials.json"), options.get("gcs.credentials.path")) {
+            (None, None) => {
+                (variable("GOOGLE_SERVICE_ACCOUNT_KEY"), variable("GOOGLE_APPLICATION_CREDENTIALS"))
+            }
+            configured => configured,
+        };
+    let inline = inline.map(str::to_owned);
     let default = environment.get("HOME").map(|home| {
         PathBuf::from(home).join(".config/gcloud/application_default_credentials.json")
     });

@@ -18,10 +18,12 @@ pub mod aws;
 mod backends;
 mod client;
 mod dialect;
+mod directory;
 mod google;
 pub mod http;
 pub mod memory;
 mod platform;
+mod refusals;
 mod renewal;
 #[cfg(test)]
 mod tests;
@@ -34,6 +36,7 @@ use net::BoxFuture;
 use tokio::runtime::Handle;
 
 pub use client::open;
+pub use directory::create_private_directory;
 
 pub type StoreFuture<'a, T> = BoxFuture<'a, Result<T, StoreError>>;
 
@@ -52,6 +55,9 @@ pub enum StoreError {
     /// The store is working, and reports that no object has this key.
     #[error("the object {0} is missing")]
     Missing(String),
+    /// The store accepts the credentials, but does not allow them to list objects.
+    #[error("{0}")]
+    Unlistable(String),
     /// The request failed or timed out, but may still take effect in the store.
     #[error("{0}")]
     Failed(String),
@@ -72,6 +78,8 @@ pub enum Replaced {
     /// The store does not support conditional writes, so the object was overwritten
     /// unconditionally.
     Unconditionally,
+    /// The object is unchanged, and the store does not allow overwriting it.
+    Forbidden,
 }
 
 /// An object store, such as an S3 bucket, an Azure container or a local directory. Dropping a
@@ -84,7 +92,8 @@ pub trait Store: Debug + Send + Sync {
     /// Starts uploading an object. Dropping the upload before it is finished aborts the upload.
     fn create(&self, key: String) -> Box<dyn Upload>;
 
-    /// Reads a small object together with its version. Returns `None` if the object does not exist.
+    /// Reads a small object together with its version. Returns `None` if the object does not exist,
+    /// or if the store refuses to tell. A conditional write then reveals an existing object.
     fn get_versioned(&self, key: String) -> StoreFuture<'_, Option<(Vec<u8>, Version)>>;
 
     /// Writes a small object conditionally: only if the object still has the version `read` or, if
@@ -105,6 +114,10 @@ pub trait Store: Debug + Send + Sync {
     /// Returns the keys of the objects and subfolders that are directly in `folder`. The empty
     /// string means the root.
     fn children(&self, folder: String) -> StoreFuture<'_, BTreeSet<String>>;
+
+    /// Tells the store whether objects have been uploaded to it before. If so, a directory without
+    /// objects fails all requests, because its volume is probably not mounted.
+    fn expect_objects(&self, _is_expected: bool) {}
 
     /// Returns the runtime on which callers should process transferred data, for example to verify
     /// checksums.

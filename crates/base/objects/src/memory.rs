@@ -22,6 +22,15 @@ pub struct State {
     pub versioned: BTreeMap<String, Vec<u8>>,
     /// Whether [`Store::replace`] acts as a store without conditional writes does.
     pub rejects_conditions: bool,
+    /// Whether [`Store::replace`] acts as a write-once store does.
+    pub forbids_overwriting: bool,
+    /// Whether [`Store::list`] is denied.
+    pub denies_listing: bool,
+    /// Whether the store acts as a directory whose volume is not mounted. Its requests fail once
+    /// objects are expected.
+    pub is_unmounted: bool,
+    /// The latest argument of [`Store::expect_objects`].
+    pub expects_objects: bool,
     /// The bytes that [`Store::get`] has returned.
     pub read_bytes: u64,
     /// The number of uploads that may still succeed, if it is limited.
@@ -78,7 +87,8 @@ impl MemoryStore {
         Box::pin(async move {
             let (delay, fate) = {
                 let mut state = store.state();
-                (state.delay, fate_of(&mut state))
+                let is_refused = state.is_unmounted && state.expects_objects;
+                (state.delay, if is_refused { Fate::Fails } else { fate_of(&mut state) })
             };
             tokio::time::sleep(delay).await;
             match fate {
@@ -122,6 +132,9 @@ impl Store for MemoryStore {
     ) -> StoreFuture<'_, Replaced> {
         let replace = move |state: &mut State| {
             let replaced = match state.versioned.get(&key).map(|bytes| version_of(bytes)) {
+                Some(_) if state.forbids_overwriting && read.is_some() => {
+                    return Ok(Replaced::Forbidden);
+                }
                 _ if state.rejects_conditions => Replaced::Unconditionally,
                 present if present == read => Replaced::Yes,
                 _ => return Ok(Replaced::No),
@@ -141,18 +154,28 @@ impl Store for MemoryStore {
 
     fn delete(&self, keys: Vec<String>) -> StoreFuture<'_, ()> {
         self.request(move |state| {
-            keys.iter().for_each(|key| drop(state.objects.remove(key)));
+            for key in &keys {
+                state.objects.remove(key);
+                state.versioned.remove(key);
+            }
             Ok(())
         })
     }
 
     fn list(&self, folder: String) -> StoreFuture<'_, Listing> {
         self.request(move |state| {
-            let prefix = folder + "/";
-            let objects = state.objects.iter().filter(|(key, _)| key.starts_with(&prefix));
+            if state.denies_listing {
+                return Err(StoreError::Unlistable("403 Forbidden".to_owned()));
+            }
+            let (prefix, objects) = (folder + "/", state.objects.iter().chain(&state.versioned));
+            let objects = objects.filter(|(key, _)| key.starts_with(&prefix));
             let listed = |object: &[u8]| Listed { size: object.len() as u64, age_ms: state.age_ms };
             Ok(objects.map(|(key, object)| (key.clone(), listed(object))).collect_map())
         })
+    }
+
+    fn expect_objects(&self, is_expected: bool) {
+        self.state().expects_objects = is_expected;
     }
 }
 

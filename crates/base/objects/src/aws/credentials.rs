@@ -12,9 +12,9 @@ use object_store::{RetryConfig, StaticCredentialProvider};
 use security::{ConfigMap, Secret};
 use tokio::sync::Mutex;
 
-use super::amazon_endpoint;
 use super::role::{AssumedRole, Role, credential};
-use crate::http::{BoxError, Http, parse_endpoint};
+use super::sts_endpoint;
+use crate::http::{BoxError, Http};
 use crate::renewal::renewing;
 
 const TOKEN_FILE: &str = "AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE";
@@ -198,9 +198,8 @@ impl Lookup<'_> {
     }
 
     fn sts_endpoint(&self) -> Result<String, BoxError> {
-        let default = amazon_endpoint("sts", self.region, self.environment);
-        let url = self.environment.get("AWS_ENDPOINT_URL_STS").unwrap_or(&default);
-        Ok(parse_endpoint(url).ok_or("AWS_ENDPOINT_URL_STS or s3.region is invalid")?)
+        let invalid = "AWS_ENDPOINT_URL_STS, AWS_ENDPOINT_URL or s3.region is invalid";
+        Ok(sts_endpoint(self.region, self.environment).ok_or(invalid)?)
     }
 }
 

@@ -28,6 +28,17 @@ pub fn amazon_endpoint(service: &str, region: &str, environment: &ConfigMap) -> 
     format!("https://{service}{fips}{stack}.{region}.{domain}")
 }
 
+/// Returns the URL of STS, or `None` if it is invalid. As in Amazon's SDKs, `AWS_ENDPOINT_URL`
+/// applies to every service, so the token of a private installation stays in that installation.
+fn sts_endpoint(region: &str, environment: &ConfigMap) -> Option<String> {
+    let variable = |name| environment.get(name).filter(|value| !value.is_empty());
+    let is_ignored = variable("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS")
+        .is_some_and(|it| it.eq_ignore_ascii_case("true"));
+    let general = variable("AWS_ENDPOINT_URL").filter(|_| !is_ignored);
+    let amazons = amazon_endpoint("sts", region, environment);
+    bucket_endpoint(variable("AWS_ENDPOINT_URL_STS").or(general).unwrap_or(&amazons), "")
+}
+
 pub(crate) fn region_of<'a>(configured: Option<&'a str>, environment: &'a ConfigMap) -> &'a str {
     let region = configured.or(environment.get("AWS_REGION"));
     region.or(environment.get("AWS_DEFAULT_REGION")).unwrap_or("us-east-1")
@@ -68,6 +79,22 @@ mod tests {
         ] {
             let environment = variables.iter().map(|name| (*name, "TRUE")).collect();
             assert_eq!(amazon_endpoint(service, region, &environment), format!("https://{host}"));
+        }
+    }
+
+    #[test]
+    fn sts_is_at_the_general_endpoint_unless_it_has_its_own() {
+        let (general, own) =
+            (("AWS_ENDPOINT_URL", "all.test:9000"), ("AWS_ENDPOINT_URL_STS", "http://sts.test"));
+        let ignore = ("AWS_IGNORE_CONFIGURED_ENDPOINT_URLS", "true");
+        for (variables, expected) in [
+            (&[general][..], "https://all.test:9000"),
+            (&[general, own], "http://sts.test"),
+            (&[general, ignore], "https://sts.r.amazonaws.com"),
+            (&[("AWS_ENDPOINT_URL", "")], "https://sts.r.amazonaws.com"),
+        ] {
+            let environment = variables.iter().copied().collect();
+            assert_eq!(sts_endpoint("r", &environment).as_deref(), Some(expected));
         }
     }
 

@@ -155,13 +155,134 @@ async fn a_replacement_is_conditional_where_the_store_allows_that() {
 
 #[tokio::test]
 async fn a_refused_replacement_never_overwrites_a_changed_object() {
-    for refusal in [error(412, "PreconditionFailed"), error(400, "KMS.ThrottlingException")] {
+    for refusal in
+        [error(412, "PreconditionFailed"), error(400, "NotImplemented"), error(403, "AccessDenied")]
+    {
         let respond = move |it: &Request| {
             if it.headers.contains_key("if-match") { refusal.clone() } else { ok("new") }
         };
         let store = Server::start(respond).await.store("s3", &[]);
         let read = Version(UpdateVersion { e_tag: Some("\"0\"".into()), version: None });
         assert_eq!(store.replace("key".into(), vec![1], Some(read)).await, Ok(Replaced::No));
+    }
+}
+
+#[tokio::test]
+async fn an_unrelated_error_does_not_turn_conditional_writes_off() {
+    for code in ["ExpiredToken", "KMS.ThrottlingException", "InvalidRequest"] {
+        let respond = move |it: &Request| {
+            if it.headers.contains_key("if-match") { error(400, code) } else { ok("old") }
+        };
+        let store = Server::start(respond).await.store("s3", &[]);
+        let (_, read) = store.get_versioned("condition".into()).await.unwrap().unwrap();
+        let replaced = store.replace("condition".into(), vec![1], Some(read)).await;
+        assert!(matches!(replaced, Err(StoreError::Failed(_))), "{code}: {replaced:?}");
+    }
+}
+
+#[tokio::test]
+async fn an_unrelated_error_does_not_turn_delete_objects_off() {
+    let mut fault = Some(error(400, "ExpiredToken"));
+    let respond = move |_: &Request| {
+        let deleted = || ok("<DeleteResult><Deleted><Key>a</Key></Deleted></DeleteResult>");
+        fault.take().unwrap_or_else(deleted)
+    };
+    let server = Server::start(respond).await;
+    let store = server.store("s3", &[]);
+    for _ in 0..2 {
+        store.delete(vec!["a".into()]).await.unwrap();
+    }
+    assert!(server.take_seen().pop().unwrap().line.starts_with("POST"));
+}
+
+#[tokio::test]
+async fn a_write_once_store_is_recognized() {
+    for (scheme, status, code) in [
+        ("az", 409, "BlobImmutableDueToPolicy"),
+        ("az", 403, "UnauthorizedBlobOverwrite"),
+        ("gs", 403, "RetentionPolicyNotMet"),
+        ("s3", 403, "AccessDenied"),
+        ("s3", 400, "ObjectLocked"),
+    ] {
+        let respond = move |it: &Request| {
+            if it.line.starts_with("PUT") { error(status, code) } else { ok("old") }
+        };
+        let store = Server::start(respond).await.store(scheme, &[]);
+        let (_, read) = store.get_versioned("key".into()).await.unwrap().unwrap();
+        let replaced = store.replace("key".into(), vec![1], Some(read)).await;
+        assert_eq!(replaced, Ok(Replaced::Forbidden), "{code}");
+    }
+}
+
+#[tokio::test]
+async fn a_denied_read_is_an_error_only_if_the_object_may_exist() {
+    let listing = |key| {
+        let time = "<LastModified>2027-01-01T00:00:00Z</LastModified>";
+        ok(&format!("<R><Contents><Key>{key}</Key><Size>1</Size>{time}</Contents></R>"))
+    };
+    for (listed, is_missing) in [
+        (listing("p/other"), true),
+        (error(403, "AccessDenied"), true),
+        (listing("p/key"), false),
+        (error(403, "InvalidAccessKeyId"), false),
+    ] {
+        let respond = move |it: &Request| {
+            if it.line.contains("prefix=p") { listed.clone() } else { error(403, "AccessDenied") }
+        };
+        let store = Server::start(respond).await.store("s3", &[]);
+        assert_eq!(store.get_versioned("p/key".into()).await.ok(), is_missing.then_some(None));
+    }
+}
+
+#[tokio::test]
+async fn an_upload_outlasts_a_busy_store() {
+    // The first object is sent in parts, and the second object in one request.
+    let check = async |scheme, size| {
+        let mut faults = std::iter::repeat_n(error(503, "SlowDown"), 4);
+        let server = Server::start(move |request| {
+            let fault = (request.body.len() == 1).then(|| faults.next());
+            fault.flatten().unwrap_or_else(|| accept(request))
+        });
+        upload(&*server.await.store(scheme, &[]), vec![0; size]).await.unwrap();
+    };
+    let checks = ["s3", "az", "gs"].map(|it| [check(it, (8 << 20) + 1), check(it, 1)]);
+    futures_util::future::join_all(checks.into_iter().flatten()).await;
+}
+
+#[tokio::test]
+async fn no_variable_replaces_a_configured_credential() {
+    let (server, directory) = (Server::start(google).await, tempfile::tempdir().unwrap());
+    let path = directory.path().join("credentials");
+    let account_of = |id| account(&server, json!({"url": format!("{}/own/{id}", server.url)}));
+    std::fs::write(&path, account_of("configured").to_string()).unwrap();
+    let (path, foreign) = (path.to_str().unwrap(), account_of("foreign").to_string());
+    let identity = [
+        ("AZURE_CLIENT_ID", "client"),
+        ("AZURE_TENANT_ID", "tenant"),
+        ("AZURE_FEDERATED_TOKEN_FILE", path),
+        ("AZURE_AUTHORITY_HOST", &server.url),
+    ];
+    let others = [
+        ("AZURE_STORAGE_ACCOUNT_KEY", "a2V5"),
+        ("AZURE_STORAGE_TOKEN", "foreign"),
+        ("GOOGLE_SERVICE_ACCOUNT_KEY", &foreign),
+        ("SERVICE_ACCOUNT", "name"),
+    ];
+    let all = [&identity[..], &others].concat();
+    let signed = [&identity[..], &[("AZURE_STORAGE_SAS_TOKEN", "sig=configured")]].concat();
+    let by_default = [("SERVICE_ACCOUNT", "name"), ("GOOGLE_APPLICATION_CREDENTIALS", path)];
+    for (scheme, option, variables) in [
+        ("az", ("azure.sas.token", "sig=configured"), &all[..]),
+        ("az", ("azure.connection.string", "SharedAccessSignature=sig=configured"), &all),
+        ("az", ("azure.account.name", "account"), &signed),
+        ("gs", ("gcs.credentials.path", path), &all),
+        ("gs", ("gcs.credentials.default", "true"), &by_default),
+        ("s3", ("aws.session.token", "configured"), &all),
+    ] {
+        let store = server.store_in(scheme, &[("azure.account.key", ""), option], variables);
+        upload(&*store, "bytes").await.unwrap();
+        let Request { line, headers, .. } = server.take_seen().pop().unwrap();
+        assert!(format!("{line} {headers:?}").contains("configured"), "{option:?}: {line}");
     }
 }
 

@@ -44,7 +44,8 @@ impl Server {
         Self { url, seen }
     }
 
-    /// The bucket `b` on this server. `options` override the usual ones.
+    /// The bucket `b` on this server. `options` override the usual ones, and an empty value removes
+    /// an option.
     fn store(&self, scheme: &'static str, options: &[(&str, &str)]) -> Arc<dyn Store> {
         self.store_in(scheme, options, &[])
     }
@@ -66,7 +67,12 @@ impl Server {
             ("gcs.endpoint.url", &self.url),
             ("gcs.credentials.default", "false"),
         ]);
-        options.iter().for_each(|(key, value)| all.set(*key, *value));
+        for (key, value) in options {
+            match value.is_empty() {
+                true => _ = all.remove(*key),
+                false => all.set(*key, *value),
+            }
+        }
         let mut environment = ConfigMap::from_iter(variables.iter().copied());
         environment.set("AWS_EC2_METADATA_DISABLED", "true");
         if environment.get("AWS_SHARED_CREDENTIALS_FILE").is_none() {
@@ -119,7 +125,7 @@ fn error(status: u16, code: &str) -> Response {
     (status, String::new(), format!("<Error><Code>{code}</Code></Error>"))
 }
 
-async fn upload(store: &dyn Store, bytes: impl Into<Vec<u8>>) -> Result<(), StoreError> {
+pub(crate) async fn upload(store: &dyn Store, bytes: impl Into<Vec<u8>>) -> Result<(), StoreError> {
     let mut object = store.create("key".into());
     object.write(bytes.into()).await?;
     object.finish().await
