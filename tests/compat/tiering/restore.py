@@ -1,12 +1,15 @@
 """All disks of a cluster are deleted, and a new cluster restores its topics from the store."""
 
+import json
 import shutil
 
 import topics
-from tiered_node import PATIENCE_SECONDS, TieredNode, Topic, flipped
+from tiered_node import MEGABYTE, PATIENCE_SECONDS, TieredNode, Topic, flipped
 from waiting import expect
 
 LEVELS = ("read_committed", "read_uncommitted")
+# The deletion ends within the first segment.
+DELETED_COUNT, PARTITION_COUNT = 50, 3
 
 
 def write_history(node):
@@ -33,10 +36,11 @@ def write_history(node):
     return plain, ledger, offsets, last.start
 
 
-def inspect_without_a_cluster(node, store, plain, ledger, offsets):
+def inspect_without_a_cluster(node, store, written, offsets):
+    plain, ledger, trimmed = written
     url = ("--url", f"file://{store}")
     listed = [(it["topic"], it["startOffset"], it["endOffset"]) for it in node.tool("tier", "list", *url)]
-    expect("the partitions", listed, [("ledger", 0, ledger.end), ("plain", 0, plain.end)])
+    expect("the partitions", listed, [("ledger", 0, ledger.end), ("plain", 0, plain.end), ("trimmed", DELETED_COUNT, trimmed.end)])
     for level in LEVELS:
         values = node.run("tier", "read", *url, "--topic", "ledger", "--isolation-level", level).stdout.split()
         expect(f"the values for {level}", values, [ledger.value(it).decode() for it in offsets[level]])
@@ -57,13 +61,46 @@ def inspect_without_a_cluster(node, store, plain, ledger, offsets):
         moved.rename(first)
 
 
+def delete_and_widen(node, store):
+    """Returns a topic whose first records are deleted, and whose later partitions have no upload."""
+    topic = Topic(node, "trimmed")
+    topic.produce(2.5)
+    topic.wait_until_remote()
+    topic.end = int(topic.local_segments()[0].stem)
+    node.command("topics", "--alter", "--topic", topic.name, "--partitions", PARTITION_COUNT)
+    plan = store.with_name("deletion.json")
+    plan.write_text(json.dumps({"version": 1, "partitions": [{"topic": topic.name, "partition": 0, "offset": DELETED_COUNT}]}))
+    node.command("delete-records", "--offset-json-file", plan)
+    listing = ("tier", "list", "--url", f"file://{store}", "--topic", topic.name)
+    node.until("the store has the new start", lambda: node.tool(*listing)[0]["startOffset"] == DELETED_COUNT)
+    return topic
+
+
+def expect_unmounted_volume_to_stay_empty(node, store, topic):
+    """The store is replaced by an empty directory while the node is stopped."""
+    small = f"segment.bytes={MEGABYTE},local.retention.bytes=1"
+    node.until("the segments are small", lambda: node.command("configs", "--alter", "--topic", topic.name, "--add-config", small))
+    expect("the exit code after SIGTERM", node.process.stop(), 143)
+    volume = store.rename(store.with_name("volume"))
+    store.mkdir()
+    node.process.start()
+    node.finding("mount the directory's volume")
+    topic.produce(2, topic.new_producer())
+    node.until("an upload is refused", lambda: "upload to remote storage has failed" in node.log())
+    expect("the files in the mount point", list(store.iterdir()), [])
+    volume.rename(store)
+    topic.wait_until_remote()
+    topic.read_all()
+
+
 def check(klamm, scratch):
     store = scratch / "store"
     settings = {"klamm.remote.storage.url": f"file://{store}"}
     with TieredNode(klamm, scratch / "former", settings) as former:
         plain, ledger, offsets, open_since = write_history(former)
+        trimmed = delete_and_widen(former, store)
     shutil.rmtree(former.data)
-    inspect_without_a_cluster(former, store, plain, ledger, offsets)
+    inspect_without_a_cluster(former, store, (plain, ledger, trimmed), offsets)
 
     with TieredNode(klamm, scratch / "new", settings) as node:
         node.wait_until_healthy(node.servers)
@@ -76,7 +113,9 @@ def check(klamm, scratch):
         restored = node.tool(*command, "--adopt")
         configs = node.command("configs", "--describe", "--topic", "plain")
         expect("the origin is among the configurations", "restore" in configs, False)
-        expect("the aborted transactions", [it["abortedFirstOffsets"] for it in restored], [[open_since], []])
+        expect("the aborted transactions", [it["abortedFirstOffsets"] for it in restored], [[open_since], [], []])
+        starts = node.tool("get-offsets", *node.servers, "--topic", "trimmed", "--time", "earliest")
+        expect("the starts of the partitions", [it["offset"] for it in starts], [DELETED_COUNT, 0, 0])
         # The new cluster has written an abort marker.
         ledger.end += 1
         plain.node = ledger.node = node
@@ -92,3 +131,5 @@ def check(klamm, scratch):
                 with node.consumer({ledger: 0}, **{"isolation.level": level}) as consumer:
                     ledger.expect_records(consumer, [*offsets[level], *added])
             node.restart()
+        plain.folder = node.data / plain.folder.name
+        expect_unmounted_volume_to_stay_empty(node, store, plain)

@@ -92,8 +92,10 @@ def lost_response(part):
             topic, tried = Topic(node, f"lost{suffix}"), set()
 
             def lose(method, path, suffix=suffix, tried=tried):
-                """Also the retries of the first two copies fail."""
-                if method == "PUT" and path.endswith(suffix) and (len(tried) < 2 or path in tried):
+                """The retries of the first two copies fail for good."""
+                if method == "PUT" and path in tried:
+                    return EXPIRED
+                if method == "PUT" and path.endswith(suffix) and len(tried) < 2:
                     tried.add(path)
                     return LOSE_RESPONSE
                 return None

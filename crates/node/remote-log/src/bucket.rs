@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use futures_util::future::try_join_all;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use objects::{Listing, Replaced, Store, StoreFuture, Upload, Version};
+use objects::{Listing, Replaced, Store, StoreError, StoreFuture, Upload, Version};
 use protocol::Uuid;
 use protocol::ids::Offset;
 use storage::checkpoint::WholeFile;
@@ -21,6 +21,7 @@ use storage::leader_epochs::LeaderEpochs;
 use storage::producer_state::ProducerSnapshot;
 use storage::transaction_index::TransactionIndex;
 use tier::deletion::Deletion;
+use tier::notes::RestoreNote;
 use tier::pieces::{BatchMap, Pieces};
 use tier::recovery::{Candidates, History};
 use tier::{Chunks, Layout, Loss, Malformed, Origin, PartitionName, RemoteSegment};
@@ -232,6 +233,32 @@ impl Bucket {
     pub(crate) async fn probe(&self) -> Result<(), TierError> {
         let listing = self.list(format!("{}klamm-probe", self.layout.prefix()));
         timeout(PROBE_TIMEOUT, listing).await.map_err(silence)?.map(drop)
+    }
+
+    /// Returns an empty listing if the broker may not list objects. Aiven's plugin does not need
+    /// that permission, and retention must work without it. The probe reports its absence.
+    pub(crate) async fn list_if_allowed(&self, folder: String) -> Result<Listing, TierError> {
+        let listing = async {
+            match self.store.list(folder).await {
+                Err(StoreError::Unlistable(_)) => Ok(Listing::new()),
+                listing => listing,
+            }
+        };
+        self.request(Box::pin(listing)).await
+    }
+
+    /// The restore notes of a partition below the prefix of `layout`.
+    pub(crate) async fn notes(
+        &self,
+        layout: &Layout,
+        name: &PartitionName,
+    ) -> Result<Vec<RestoreNote>, TierError> {
+        let listing = self.list_if_allowed(layout.notes_folder(name)).await?;
+        Ok(listing.keys().filter_map(|key| Some(RestoreNote::parse(key)?.1)).collect())
+    }
+
+    pub(crate) fn expect_objects(&self, is_expected: bool) {
+        self.store.expect_objects(is_expected);
     }
 
     pub(crate) fn create(&self, key: String) -> Box<dyn Upload> {

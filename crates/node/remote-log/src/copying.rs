@@ -42,7 +42,7 @@ impl RemoteLog {
         tiered: &Arc<TieredPartition>,
     ) -> Result<bool, TierError> {
         let epoch = partition.leader_epoch();
-        if self.copyable(partition)?.is_empty() {
+        if self.copyable(partition)?.is_empty() || self.awaits_earlier_uploads() {
             return Ok(false);
         }
         let (remote_log, partition, tiered) =

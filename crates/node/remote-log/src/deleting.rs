@@ -83,13 +83,19 @@ impl RemoteLog {
         unannounced.retain(|segment| segment.state != SegmentState::DeleteStarted);
         self.publish(name, &unannounced, &[SegmentState::DeleteStarted]).await?;
         self.bucket.delete(deletion).await?;
+        self.remove_last_notes(name, deletion).await?;
         self.publish(name, deletion.segments(), &[SegmentState::DeleteFinished]).await?;
         Ok(deletion.segments().len())
     }
 
-    pub(super) async fn list_folder(&self, name: &PartitionName) -> Result<Folder, TierError> {
+    /// Runs `listing`, which must list the partition's folder.
+    pub(super) async fn list_folder(
+        &self,
+        name: &PartitionName,
+        listing: impl Future<Output = Result<Listing, TierError>>,
+    ) -> Result<Folder, TierError> {
         let mut recorded = self.recorded_ids(name)?;
-        let objects = self.bucket.list(self.layout().folder(name)).await?;
+        let objects = listing.await?;
         recorded.append(&mut self.recorded_ids(name)?);
         Ok(Folder { objects, recorded })
     }
@@ -120,7 +126,8 @@ impl RemoteLog {
     }
 
     async fn survey(&self, name: &PartitionName, is_of_orphans: bool) -> Result<(), TierError> {
-        let Folder { objects, recorded } = self.list_folder(name).await?;
+        let listing = self.bucket.list_if_allowed(self.layout().folder(name));
+        let Folder { objects, recorded } = self.list_folder(name, listing).await?;
         let objects = objects.iter().map(|(key, listed)| (key.as_str(), listed.age_ms));
         let now = (self.now_ms(), self.parts.environment.clock.wall_ms());
         let survey = Survey::new(objects, &recorded, is_of_orphans, now);

@@ -356,7 +356,9 @@ impl RemoteLog {
         partitions: &[Arc<LocalPartition>],
         since_ms: &mut Option<u64>,
     ) -> Option<Finding> {
-        let loading = partitions.iter().filter(|it| self.topic.with(it, |_| ()).is_err());
+        let all_wait = self.awaits_earlier_uploads();
+        let loading =
+            partitions.iter().filter(|it| all_wait || self.topic.with(it, |_| ()).is_err());
         let (partitions, now_ms) =
             (Vec::from_iter(loading.map(|it| label(&name_of(it)))), self.now_ms());
         *since_ms = since_ms.or(Some(now_ms)).filter(|_| !partitions.is_empty());

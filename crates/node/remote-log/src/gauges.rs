@@ -22,6 +22,7 @@ pub(super) enum Operation {
     Confirm,
     Rebuild,
     Resume,
+    Note,
     Mark,
 }
 
@@ -204,6 +205,7 @@ impl fmt::Display for Operation {
             Self::Confirm => "the search for the copy of a local segment",
             Self::Rebuild => "the search for segments that lack their records",
             Self::Resume => "the start of a leader after the remote records",
+            Self::Note => "the note for a later restore",
             Self::Mark => "the renewal of the owner marker",
         })
     }

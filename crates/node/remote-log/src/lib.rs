@@ -15,6 +15,8 @@
 //! | `recovering` | finds lost records in the store or on other replicas |
 //! | `orphans` | finds the remote segments of deleted topics |
 //! | `owning` | renews the marker object that shows which cluster owns the stored objects |
+//! | `noting` | writes the partition count and the log start offset for a later restore |
+//! | `volume` | keeps a store in a directory from being used while it is not mounted |
 //! | `deleting` | deletes objects from the store |
 //! | `reading`, `following` | serve consumers and new followers from remote segments |
 //! | `downloads`, `cache`, `cached_piece` | download and cache remote indexes and records |
@@ -29,7 +31,7 @@
 //! - Every object of a segment has a record in `__remote_log_metadata` from before its upload until
 //!   after its deletion.
 //! - A partition that has nothing to copy, delete or scrub causes no background requests to the
-//!   store.
+//!   store, except for one look at its restore note after each change of its leader.
 
 #![forbid(unsafe_code)]
 #![allow(missing_docs, reason = "a comment that repeats a name and its type says nothing")]
@@ -47,6 +49,7 @@ mod gauges;
 mod limits;
 mod metadata_topic;
 mod missing_store;
+mod noting;
 mod orphans;
 mod owning;
 mod reading;
@@ -56,6 +59,7 @@ mod replay;
 mod scrubbing;
 mod status;
 mod upkeep;
+mod volume;
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -342,7 +346,9 @@ impl From<StoreError> for TierError {
     fn from(error: StoreError) -> Self {
         match error {
             StoreError::Missing(_) => Self::Damaged(error.to_string()),
-            StoreError::Failed(reason) => Self::Failed(Cause::Store, reason),
+            StoreError::Failed(reason) | StoreError::Unlistable(reason) => {
+                Self::Failed(Cause::Store, reason)
+            }
         }
     }
 }

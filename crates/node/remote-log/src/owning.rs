@@ -65,14 +65,15 @@ impl RemoteLog {
 
     /// Returns false if another broker has written the marker meanwhile.
     async fn attempt_renewal(&self, key: &str) -> Result<bool, TierError> {
-        if self.topic.read().is_loaded.get(CLAIMS_PARTITION) != Some(&true) {
+        let has_claims = self.topic.read().is_loaded.get(CLAIMS_PARTITION) == Some(&true);
+        if !has_claims || self.awaits_earlier_uploads() {
             return Err(TierError::Interrupted);
         }
         let (bytes, version) = self.bucket.get_versioned(key).await?.unzip();
         let unreadable = |error| TierError::Failed(Cause::Marker, format!("read {key}: {error}"));
         let marker = bytes.map(|it| Marker::decode(&it)).transpose().map_err(unreadable)?;
         let next = loop {
-            match self.next_step(marker) {
+            match self.with_renewal(marker, |it, renewal| it.next(renewal, self.time())) {
                 Step::Record(claim) => self.publish_claim(claim).await?,
                 Step::Write(next) => break next,
                 Step::Done => return Ok(true),
@@ -82,6 +83,10 @@ impl RemoteLog {
         if replaced == Replaced::No {
             return Ok(false);
         }
+        if replaced == Replaced::Forbidden {
+            self.with_renewal(marker, |it, renewal| it.on_forbidden(renewal, next, self.time()));
+            return Ok(true);
+        }
         self.owner.is_unconditional.store(replaced == Replaced::Unconditionally, Ordering::Relaxed);
         lock(&self.owner.ownership).on_written(next, self.time());
         if next.is_disputed {
@@ -90,7 +95,11 @@ impl RemoteLog {
         Ok(true)
     }
 
-    fn next_step(&self, marker: Option<Marker>) -> Step {
+    fn with_renewal<T>(
+        &self,
+        marker: Option<Marker>,
+        decide: impl FnOnce(&mut Ownership, &Renewal<'_>) -> T,
+    ) -> T {
         let (state, environment) = (self.topic.read(), &self.parts.environment);
         let renewal = Renewal {
             marker,
@@ -100,13 +109,14 @@ impl RemoteLog {
             random_id: environment.random.uuid(),
             wall_ms: environment.clock.wall_ms(),
         };
-        lock(&self.owner.ownership).next(&renewal, self.time())
+        decide(&mut lock(&self.owner.ownership), &renewal)
     }
 
     pub(super) fn ownership_finding(&self) -> Option<Finding> {
-        let (reason, dispute) = match lock(&self.owner.ownership).standing() {
+        let ownership = lock(&self.owner.ownership).clone();
+        let (reason, dispute) = match ownership.standing() {
             Standing::Unknown => return None,
-            Standing::Owner => return self.unguarded_finding(),
+            Standing::Owner => return self.unguarded_finding(ownership.is_frozen()),
             Standing::Disputed(id) => (
                 "two clusters have written the owner marker. One was started from a copy of the \
                  other's disks, or this one has lost records of __remote_log_metadata",
@@ -125,9 +135,12 @@ impl RemoteLog {
         ))
     }
 
-    fn unguarded_finding(&self) -> Option<Finding> {
+    fn unguarded_finding(&self, is_frozen: bool) -> Option<Finding> {
         let reason = match broker_without_recovery(&self.parts.metadata.current().image) {
             Some(id) => format!("Broker {id} runs Kafka or an earlier release, and ignores"),
+            None if is_frozen => {
+                "The store does not allow overwriting, so the brokers cannot renew".to_owned()
+            }
             None if self.owner.is_unconditional.load(Ordering::Relaxed) => {
                 "The store has no conditional writes, so a second cluster may overwrite".to_owned()
             }

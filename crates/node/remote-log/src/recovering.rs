@@ -14,6 +14,7 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use storage::log::TierState;
+use tier::notes::RestoreNote;
 use tier::ownership::Standing;
 use tier::recovery::Candidates;
 use tier::uploads::{OtherReplica, Step};
@@ -210,17 +211,18 @@ impl RemoteLog {
             return Ok(None);
         }
         // The manifests after the recorded segments may be those of a copy of this cluster.
-        let manifests = match has_records && restore.is_none() && self.is_contested().await? {
-            true => Vec::new(),
-            false => self.unrecorded_manifests(&recorded).await?,
-        };
+        let (manifests, notes) =
+            match has_records && restore.is_none() && self.is_contested().await? {
+                true => (Vec::new(), Vec::new()),
+                false => (self.unrecorded_manifests(&recorded).await?, self.notes(&name).await?),
+            };
         let unusable = |reason: String| TierError::Failed(Cause::History, reason);
         let candidates = Candidates::new(recorded, manifests);
         let found = match self.bucket.history(&name, &candidates, log.log_start_offset()).await {
             Err(TierError::Damaged(reason)) => return Err(unusable(reason)),
             found => found?.filter(|(history, _)| history.offsets.end > log.log_end_offset()),
         };
-        let Some((history, DownloadedIndex { epochs, producers, .. })) = found else {
+        let Some((mut history, DownloadedIndex { epochs, producers, .. })) = found else {
             let folder = restore.map(|it| self.layout().with_prefix(&it.prefix).folder(&name));
             return match folder.as_deref().and_then(|folder| folder.rsplit_once('/')) {
                 Some((topic, _)) if self.bucket.children(topic).await?.is_empty() => {
@@ -235,7 +237,28 @@ impl RemoteLog {
             )));
         }
         self.adopt(&name, &history.unrecorded).await?;
+        history.skip_deleted(&notes);
+        // A log without records writes no abort markers, so it must have no open transactions.
+        let producers = Some(producers).filter(|_| !history.offsets.is_empty()).unwrap_or_default();
         Ok(Some(TierState { offsets: history.offsets, epochs, producers }))
+    }
+
+    /// The restore notes of a partition in all prefixes that may have its segments.
+    async fn notes(&self, name: &PartitionName) -> Result<Vec<RestoreNote>, TierError> {
+        let mut notes = Vec::new();
+        for layout in self.searched_layouts(self.restore_of(name).as_ref()) {
+            notes.extend(self.bucket.notes(&layout, name).await?);
+        }
+        Ok(notes)
+    }
+
+    /// The prefix from which the topic was restored, and this cluster's own prefix. The list is
+    /// empty for the layout of `LocalTieredStorage`, which has no manifests.
+    fn searched_layouts(&self, restore: Option<&TopicRestore>) -> Vec<Layout> {
+        let own = self.layout();
+        let source = restore.map(|restore| own.with_prefix(&restore.prefix));
+        let layouts = source.filter(|source| source != own).into_iter().chain([own.clone()]);
+        layouts.filter(|layout| *layout != Layout::LocalTieredStorage).collect()
     }
 
     async fn is_contested(&self) -> Result<bool, TierError> {
@@ -252,17 +275,13 @@ impl RemoteLog {
         recorded: &RemotePartition,
     ) -> Result<Vec<RemoteSegment>, TierError> {
         let (name, own) = (&recorded.name, self.layout());
-        if *own == Layout::LocalTieredStorage {
-            return Ok(Vec::new());
-        }
         let _permit =
             self.unless_ended(self.deleters.enter(self.settings().deletion_count_max)).await?;
         let restore = self.restore_of(name);
-        let source = restore.as_ref().map(|restore| own.with_prefix(&restore.prefix));
         let is_unrecorded =
             |id| recorded.get(id).is_none_or(|it| it.state == SegmentState::CopyStarted);
         let mut found = Vec::new();
-        for layout in source.iter().filter(|source| *source != own).chain([own]) {
+        for layout in &self.searched_layouts(restore.as_ref()) {
             let listing = self.bucket.list(layout.folder(name)).await?;
             let manifests = self.bucket.manifests((layout, name), &listing, is_unrecorded).await?;
             if let Some((key, reason)) = manifests.unreadable.first() {

@@ -106,7 +106,7 @@ impl RemoteLog {
         let (name, layout) = (name_of(partition), self.layout());
         let before =
             self.topic.with(partition, |segments| Vec::from_iter(segments.segments().cloned()))?;
-        let folder = self.list_folder(&name).await?;
+        let folder = self.list_folder(&name, self.bucket.list(layout.folder(&name))).await?;
         let (listing, unknown) = (&folder.objects, folder.unexplained().next());
         tiered.status().unknown = unknown.map(|key| (key.clone(), folder.unexplained().count()));
         let not_local = partition.log().log_start_offset()..partition.log().local_start_offset();

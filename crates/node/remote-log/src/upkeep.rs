@@ -9,11 +9,13 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
+use metadata::image::ConfigResource;
 use net::SpawnInSet;
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 use protocol::sync::lock;
 use protocol::topic_names::REMOTE_LOG_METADATA;
 use protocol::{Collect, Uuid};
+use tier::notes::RestoreNote;
 use tier::uploads::Uploads;
 use tier::{Limits, Lineage, LocalLog, LocalSegment};
 use tokio::task::JoinSet;
@@ -42,6 +44,8 @@ pub(super) struct TieredPartition {
     pub(super) found: Mutex<BTreeMap<Uuid, Offset>>,
     /// The period of `klamm.scrub.interval.ms` in which it was last scrubbed.
     pub(super) scrubbed: Mutex<Option<u64>>,
+    /// The restore note that the store has, and the leader epoch in which this broker has seen it.
+    pub(super) note: Mutex<Option<(LeaderEpoch, RestoreNote)>>,
 }
 
 /// The times at which this broker has first seen some segments or topics in their present state.
@@ -155,14 +159,14 @@ impl RemoteLog {
         tiered.status().end_upkeep();
     }
 
-    /// Returns the results of the expiration, the scrub and the copy: whether each has left more to
-    /// do.
+    /// Returns the results of the expiration, the note, the scrub and the copy: whether each has
+    /// left more to do.
     async fn work(
         self: &Arc<Self>,
         partition: &Arc<LocalPartition>,
         tiered: &Arc<TieredPartition>,
-    ) -> [Result<bool, TierError>; 3] {
-        let only = |result| [Ok(false), Ok(false), result];
+    ) -> [Result<bool, TierError>; 4] {
+        let only = |result| [Ok(false), Ok(false), Ok(false), result];
         if let Some(awaited) = partition.awaited_tier() {
             return only(Box::pin(self.resume(partition, tiered, awaited)).await);
         }
@@ -179,6 +183,7 @@ impl RemoteLog {
         }
         [
             Box::pin(self.expire(partition, tiered)).await,
+            Box::pin(self.keep_note(partition, tiered)).await,
             Box::pin(self.scrub(partition, tiered)).await,
             Box::pin(self.upload_next(partition, tiered)).await,
         ]
@@ -201,8 +206,19 @@ impl RemoteLog {
                 })
                 .collect(),
             retention: if config.delete { retention } else { Limits::default() },
+            late_after_ms: self.late_after_ms(partition),
             now_ms: self.parts.environment.clock.now_for_deletion().wall_ms,
         }
+    }
+
+    /// Returns the age above which records are late, or `None` if the topic sets `retention.ms`.
+    fn late_after_ms(&self, partition: &LocalPartition) -> Option<i64> {
+        const MARGIN_MS_MAX: i64 = 24 * 3_600_000;
+        let (published, config) = (self.parts.metadata.current(), partition.log().config());
+        let topic = ConfigResource::topic(partition.topic_partition().topic.as_str());
+        let is_default = published.image.configs().value(&topic, "retention.ms").is_none();
+        let retention_ms = config.retention_ms.filter(|_| is_default)?;
+        Some(retention_ms.saturating_add(retention_ms.min(MARGIN_MS_MAX)))
     }
 
     fn backoff(&self, failure_count: u32) -> Duration {

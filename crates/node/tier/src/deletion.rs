@@ -1,9 +1,9 @@
-//! The only source of deletions. [`decide`] returns a [`Deletion`], which nothing else can create,
-//! and the shell deletes only the keys of one.
+//! The only source of deletions. [`decide`] returns a [`Deletion`], which no other module can
+//! create, and the shell deletes only the keys of one.
 //!
 //! Invariant: an object is deleted only if this cluster owns it, it lies below this cluster's
 //! prefix, and it is no longer needed: retention or a user has asked for that, or it is an
-//! abandoned or replaced copy.
+//! abandoned or replaced copy, or an obsolete restore note.
 //!
 //! Departure from Kafka, where a cluster that is started from a copy of another's disks deletes the
 //! other's segments.
@@ -13,6 +13,7 @@ use std::sync::Arc;
 
 use protocol::{Collect, Uuid, mutant};
 
+use crate::notes::RestoreNote;
 use crate::ownership::{Ownership, Standing, Time};
 use crate::{
     Layout, LocalLog, Origin, PartitionName, RemotePartition, RemoteSegment, SegmentState,
@@ -177,6 +178,39 @@ fn unneeded(occasion: Occasion<'_>, survey: Option<&Survey>) -> Vec<Arc<RemoteSe
 }
 
 impl Deletion {
+    /// The deletion of notes that a newer note covers. It is empty unless the cluster may delete.
+    pub fn of_covered_notes(
+        layout: &Layout,
+        name: &PartitionName,
+        notes: &[RestoreNote],
+        ownership: &Ownership,
+        time: Time,
+    ) -> Self {
+        Self::of_notes(layout, name, if ownership.is_established(time) { notes } else { &[] })
+    }
+
+    fn of_notes(layout: &Layout, name: &PartitionName, notes: &[RestoreNote]) -> Self {
+        let keys = notes.iter().map(|note| layout.note_key(name, *note)).collect();
+        Self { segments: Vec::new(), keys }
+    }
+
+    /// The deletion of a partition's notes, after this deletion has taken its last segments.
+    #[must_use]
+    pub fn of_last_notes(
+        &self,
+        layout: &Layout,
+        name: &PartitionName,
+        notes: &[RestoreNote],
+    ) -> Self {
+        Self::of_notes(layout, name, if self.segments.is_empty() { &[] } else { notes })
+    }
+
+    /// Whether the partition has no other segments than those of this deletion.
+    pub fn takes_all(&self, partition: &RemotePartition) -> bool {
+        let is_taken = |id| self.segments.iter().any(|segment| segment.id == id);
+        !self.segments.is_empty() && partition.segments().all(|segment| is_taken(segment.id))
+    }
+
     /// The segments whose records end. Those of another prefix or cluster keep their objects.
     pub fn segments(&self) -> &[Arc<RemoteSegment>] {
         &self.segments

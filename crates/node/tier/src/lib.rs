@@ -16,6 +16,7 @@
 //! | [`ownership`] | decides whether this cluster owns the stored objects, and so may delete them |
 //! | [`deletion`] | decides which objects to delete |
 //! | [`recovery`] | finds the objects from which lost segment metadata or a lost log is restored |
+//! | [`notes`] | defines the objects that record the partition count and the deleted records |
 //!
 //! Invariants:
 //! - A remote record is served only if the local log has the same leader epoch at the record's
@@ -30,6 +31,7 @@ pub mod deletion;
 mod layout;
 mod lineage;
 mod metadata;
+pub mod notes;
 pub mod ownership;
 mod partition;
 pub mod pieces;

@@ -5,6 +5,10 @@
 //! records a new token in `__remote_log_metadata` as a [`Claim`], and then replaces the marker with
 //! a conditional write. A token without a claim comes from another cluster, and starts a dispute.
 //!
+//! A write-once store keeps the first marker forever. That marker still reveals a cluster that has
+//! never claimed its token, but not a copy of this cluster. Deletions continue in such a store,
+//! because retention is a promise too.
+//!
 //! Invariants:
 //! - Only an operator ends a dispute. Time never transfers the ownership.
 //! - After its start, a broker deletes nothing until a running original has had time to notice it.
@@ -77,7 +81,8 @@ pub enum Standing {
 pub enum Step {
     /// Record this claim, wait for its replay, and ask again with the same marker.
     Record(Claim),
-    /// Replace the marker, and call [`Ownership::on_written`] if that succeeds.
+    /// Replace the marker, and call [`Ownership::on_written`] if that succeeds, or
+    /// [`Ownership::on_forbidden`] if the store does not allow it.
     Write(Marker),
     Done,
 }
@@ -111,6 +116,8 @@ pub struct Ownership {
     confirmed_ms: (u64, u64),
     settled_ms: Option<i64>,
     pending: Option<Pending>,
+    /// Whether the store has refused to overwrite the marker at the latest renewal.
+    is_frozen: bool,
 }
 
 /// A write that has not succeeded yet. The next attempt repeats it, so an outage adds no claims.
@@ -135,8 +142,9 @@ impl Ownership {
 
     /// Whether the periodic renewal is due. A broker asks once in each interval.
     pub fn is_due(&self, claimed_ms: u64, time: Time) -> bool {
+        let renewed_ms = if self.is_frozen { self.confirmed_ms.1 } else { claimed_ms };
         self.standing != Standing::Owner
-            || time.has_passed(RENEWAL_INTERVALS, claimed_ms)
+            || time.has_passed(RENEWAL_INTERVALS, renewed_ms)
             || time.has_passed(OWN_RENEWAL_INTERVALS, self.confirmed_ms.1)
     }
 
@@ -180,12 +188,33 @@ impl Ownership {
             _ => Standing::Owner,
         };
         (self.confirmed_ms, self.settled_ms) = ((since_ms, time.now_ms), marker.settled_ms);
-        self.pending = None;
+        (self.pending, self.is_frozen) = (None, false);
+    }
+
+    /// Takes the store's refusal to replace the marker of `renewal` with `next`. The write stays
+    /// pending, so further attempts add no claims that would displace the marker's own claim.
+    pub fn on_forbidden(&mut self, renewal: &Renewal<'_>, mut next: Marker, time: Time) {
+        // A dispute cannot be written, so the marker's token is the only id that all brokers share.
+        if let Some(Marker { token, .. }) = renewal.marker.filter(|_| next.is_disputed) {
+            (next.dispute, next.is_disputed) = (Some(token), renewal.named_in != Some(token));
+        }
+        let pending = self.pending.take();
+        self.on_written(next, time);
+        (self.pending, self.is_frozen) = (pending, true);
+    }
+
+    pub const fn is_frozen(&self) -> bool {
+        self.is_frozen
     }
 
     /// Whether the marker is known to be another cluster's too.
     pub const fn is_contested(&self) -> bool {
         matches!(self.standing, Standing::Disputed(_) | Standing::Foreign(_))
+    }
+
+    /// Whether the marker must be renewed before a write that only the owner may make.
+    pub fn needs_renewal(&self, time: Time) -> bool {
+        self.standing == Standing::Unknown || !self.is_contested() && !self.is_current(time)
     }
 
     pub(crate) fn is_established(&self, time: Time) -> bool {

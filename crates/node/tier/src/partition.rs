@@ -82,6 +82,11 @@ impl RemotePartition {
         self.size
     }
 
+    /// Whether any copy has finished, even if its segment has been deleted since.
+    pub fn has_uploaded(&self) -> bool {
+        !self.by_size.is_empty() || self.deleted_end > Offset::ZERO
+    }
+
     pub fn damaged(&self) -> impl Iterator<Item = (&Arc<RemoteSegment>, &Damage)> {
         self.damage.iter().filter_map(|(id, damage)| Some((self.get(*id)?, damage)))
     }

@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
+use crate::notes::RestoreNote;
 use crate::{Lineage, Link, RemotePartition, RemoteSegment, SegmentState};
 
 /// The segments of a partition that have records, and those that have only manifests.
@@ -24,8 +25,11 @@ pub struct History {
     pub offsets: Range<Offset>,
     /// In ascending order. They leave out the offsets that no segment has.
     pub links: Vec<Link>,
-    /// The segments among them that lack the record of a finished copy.
+    /// The segments of the history that lack the record of a finished copy. Segments with only
+    /// deleted records are among them, so that the leader can delete their objects.
     pub unrecorded: Vec<Arc<RemoteSegment>>,
+    /// The segment with which the history ends, even if its records are deleted.
+    pub last: Arc<RemoteSegment>,
 }
 
 impl Candidates {
@@ -66,7 +70,7 @@ impl Candidates {
     /// log did at its upload. The history does not begin before `log_start`.
     pub fn history(
         &self,
-        last: &RemoteSegment,
+        last: &Arc<RemoteSegment>,
         epochs: impl Iterator<Item = (LeaderEpoch, Offset)>,
         log_start: Offset,
     ) -> History {
@@ -85,14 +89,14 @@ impl Candidates {
                 ..last.offsets.end,
             unrecorded: unrecorded.map(|link| Arc::clone(&link.segment)).collect(),
             links,
+            last: Arc::clone(last),
         }
     }
 
     /// A segment that continues past the history, and was uploaded after its end. An unclean
     /// election ends the older branch, so only a second cluster with the same topic writes one.
     pub fn rival(&self, history: &History) -> Option<&Arc<RemoteSegment>> {
-        let uploaded_ms = history.links.last()?.segment.event_ms;
-        let epoch = history.links.last()?.segment.last_epoch();
+        let (uploaded_ms, epoch) = (history.last.event_ms, history.last.last_epoch());
         let later = self.all.ending_after(history.offsets.end);
         let rivals = later.filter(|it| it.event_ms > uploaded_ms && it.last_epoch() < epoch);
         rivals.max_by_key(|it| it.offsets.end)
@@ -104,6 +108,17 @@ impl Candidates {
 }
 
 impl History {
+    /// Moves the start past the records that the notes call deleted.
+    pub fn skip_deleted(&mut self, notes: &[RestoreNote]) {
+        let starts = notes.iter().map(|note| note.start_in(&self.links));
+        let start = starts.fold(self.offsets.start, Offset::max);
+        self.links.retain(|link| link.offsets.end > start);
+        if let Some(first) = self.links.first_mut() {
+            first.offsets.start = first.offsets.start.max(start);
+        }
+        self.offsets.start = self.links.first().map_or(self.offsets.end, |it| it.offsets.start);
+    }
+
     /// The offsets that no segment has.
     pub fn gaps(&self) -> impl Iterator<Item = Range<Offset>> {
         let between =

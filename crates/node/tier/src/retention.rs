@@ -3,6 +3,10 @@
 //! Invariants:
 //! - No byte counts twice towards `retention.bytes`. Of overlapping segments only one counts.
 //! - The log start moves first, and only then are the segments before it obsolete.
+//!
+//! Departure from Kafka, which deletes old records, such as those of a restored backup, as soon as
+//! they are uploaded. Here a segment that was long past its retention at its upload ages from that
+//! upload. A local segment ages from its last append instead, which the metadata does not have.
 
 use std::ops::Range;
 use std::sync::Arc;
@@ -11,6 +15,9 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::mutant;
 
 use crate::{Lineage, Link, RemotePartition, RemoteSegment, SegmentState};
+
+/// An upload that seems to be further in the future than this comes from a wrong clock.
+const CLOCK_ERROR_MS_MAX: i64 = 24 * 3_600_000;
 
 /// An age and a size; `None` is unlimited.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -36,6 +43,9 @@ pub struct LocalLog {
     /// The last one is the active one.
     pub segments: Vec<LocalSegment>,
     pub retention: Limits,
+    /// A segment that is older than this at its upload ages from that upload. With `None`, all
+    /// segments age by their timestamps.
+    pub late_after_ms: Option<i64>,
     pub now_ms: i64,
 }
 
@@ -62,7 +72,12 @@ impl LocalLog {
     }
 
     fn is_too_old(&self, segment: &RemoteSegment) -> bool {
-        let age_ms = self.now_ms.saturating_sub(segment.max_timestamp_ms);
+        // The last event of a copied segment is the end of its upload.
+        let (newest_ms, uploaded_ms) = (segment.max_timestamp_ms, segment.event_ms);
+        let is_late =
+            self.late_after_ms.is_some_and(|ms| uploaded_ms.saturating_sub(newest_ms) > ms)
+                && uploaded_ms <= self.now_ms.saturating_add(CLOCK_ERROR_MS_MAX);
+        let age_ms = self.now_ms.saturating_sub(if is_late { uploaded_ms } else { newest_ms });
         self.retention.ms.is_some_and(|ms| age_ms > ms)
     }
 }

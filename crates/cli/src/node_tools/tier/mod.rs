@@ -23,6 +23,7 @@ use remote_log::TierError;
 use remote_log::bucket::{Bucket, DownloadedIndex, Source};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::json_line::Object;
+use tier::notes::RestoreNote;
 use tier::recovery::{Candidates, History};
 use tier::{Layout, Link, PartitionName, RemotePartition};
 use tools::system;
@@ -49,6 +50,8 @@ struct Topic {
     name: TopicName,
     id: Uuid,
     folder: String,
+    /// The restore notes of each partition.
+    notes: BTreeMap<i32, Vec<RestoreNote>>,
 }
 
 /// The objects of one partition.
@@ -98,10 +101,14 @@ async fn topics(bucket: &Bucket, values: &Values) -> Result<Vec<Topic>> {
     let mut topics = Vec::new();
     for folder in entries(bucket).await? {
         let Some(topic) = bucket.layout().topic_of(&folder) else { continue };
-        let topic = Topic { name: topic.0, id: topic.1, folder };
+        let mut topic = Topic { name: topic.0, id: topic.1, folder, notes: BTreeMap::new() };
         let is_selected = name.is_none_or(|name| name == topic.name.as_str())
             && id.is_none_or(|id| id == topic.id.to_string());
         if is_selected && topic.has_objects(bucket).await? {
+            let notes = bucket.list(bucket.layout().topic_notes_folder(topic.id)).await?;
+            for (index, note) in notes.keys().filter_map(|key| RestoreNote::parse(key)) {
+                topic.notes.entry(index).or_default().push(note);
+            }
             topics.push(topic);
         }
     }
@@ -137,6 +144,11 @@ fn missing_objects(listing: &Listing) -> Vec<String> {
 }
 
 impl Topic {
+    /// Returns `None` if the store has no note, because Kafka or an earlier release has written it.
+    fn noted_partition_count(&self) -> Option<i32> {
+        self.notes.values().flatten().map(|note| note.partition_count).max()
+    }
+
     /// A directory keeps the empty folders of a deleted topic.
     async fn has_objects(&self, bucket: &Bucket) -> Result<bool> {
         for folder in bucket.children(&self.folder).await? {
@@ -182,10 +194,13 @@ impl Topic {
             Vec::from_iter(manifests.unreadable.iter().map(|(key, it)| format!("{key}: {it}")));
         faults.extend(missing_objects(listing));
         let candidates = Candidates::new(RemotePartition::new(name.clone()), manifests.segments);
-        let history = match bucket.history(&name, &candidates, Offset::ZERO).await {
+        let mut history = match bucket.history(&name, &candidates, Offset::ZERO).await {
             Err(TierError::Damaged(_)) => None,
             history => history?,
         };
+        if let Some(((history, _), notes)) = history.as_mut().zip(self.notes.get(&partition)) {
+            history.skip_deleted(notes);
+        }
         let end = history.as_ref().map(|(history, _)| history.offsets.end);
         if let Some(last) = candidates.ends().first().filter(|last| Some(last.offsets.end) != end) {
             faults.push(format!("the indexes of the last {last} are damaged"));

@@ -45,7 +45,7 @@ pub(crate) const CONTROL: Control = Control {
         OptionSpec::optional(
             "partitions",
             "COUNT",
-            "The number of partitions. Default: up to the last one that has a segment.",
+            "The number of partitions. Default: as many as the topic had.",
         ),
         OptionSpec::optional("replication-factor", "COUNT", "Default: that of the cluster."),
         OptionSpec::optional("topic", "TOPIC", "The topic to restore."),
@@ -108,7 +108,8 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             out.rows([row.with("isBorrowed", is_borrowed)], || text)?;
         }
         if !topics.is_empty() {
-            out.heading(&closing_note(is_own_prefix, values.has("partitions")))?;
+            let lacks_count = topics.iter().any(|topic| topic.noted_partition_count().is_none());
+            out.heading(&closing_note(is_own_prefix, lacks_count && !values.has("partitions")))?;
         }
         Ok(ExitCode::SUCCESS)
     })
@@ -203,7 +204,8 @@ async fn create(
         for problem in partition.problems() {
             cluster::warn(format_args!("{}: {problem}", partition.name));
         }
-        for segment in partition.links().iter().map(|link| &link.segment) {
+        let last = partition.history.iter().map(|(history, _)| &history.last);
+        for segment in partition.links().iter().map(|link| &link.segment).chain(last) {
             (epoch, uploaded_ms) =
                 (segment.last_epoch().0.max(epoch), segment.event_ms.max(uploaded_ms));
         }
@@ -213,8 +215,15 @@ async fn create(
     }
     ensure!(!summaries.is_empty(), "the store has no complete segment of it");
     let found_count = listings.keys().last().map_or(0, |last| last.saturating_add(1));
-    let count = *new.partition_count.get_or_insert(found_count);
+    let former_count = found_count.max(topic.noted_partition_count().unwrap_or(0));
+    let count = *new.partition_count.get_or_insert(former_count);
     ensure!(count >= found_count, "the store has segments of {found_count} partitions");
+    if count != former_count && topic.noted_partition_count().is_some() {
+        cluster::warn(format_args!(
+            "{} had {former_count} partitions, so its keys now map to other partitions",
+            topic.name
+        ));
+    }
     let advanced =
         TopicRestore::advance(epoch, producer_id, system::wall_ms().saturating_sub(uploaded_ms));
     let (leader_epoch, next_producer_id) = advanced.context("its leader epochs are used up")?;
@@ -237,13 +246,13 @@ async fn create(
 
 fn summary(partition: &Partition) -> Option<Summary> {
     let (name, offsets) = (&partition.name, &partition.history.as_ref()?.0.offsets);
-    let aborted =
-        Vec::from_iter(partition.open_transactions().into_iter().map(|(_, first)| first.0));
-    let mut text = format!(
-        "Restored {name} with the offsets {} to {}.\n",
-        offsets.start,
-        offsets.end.plus(-1)
-    );
+    let open = partition.open_transactions().into_iter().filter(|_| !offsets.is_empty());
+    let aborted = Vec::from_iter(open.map(|(_, first)| first.0));
+    let (first, last) = (offsets.start, offsets.end.plus(-1));
+    let mut text = match offsets.is_empty() {
+        true => format!("Restored {name} empty, because its uploaded records had been deleted.\n"),
+        false => format!("Restored {name} with the offsets {first} to {last}.\n"),
+    };
     for first in &aborted {
         text += &format!(
             "  Aborted the transaction from offset {first}, whose end was not uploaded.\n"
@@ -281,13 +290,14 @@ async fn wait_for_leaders(admin: &Admin, summaries: &[Summary]) -> Result<()> {
     Ok(())
 }
 
-fn closing_note(is_own_prefix: bool, has_partition_count: bool) -> String {
+fn closing_note(is_own_prefix: bool, is_count_guessed: bool) -> String {
     let mut note = "Later records were not uploaded, and new records reuse their offsets. Check \
                     the replication factor, and set the retention and any other configuration \
                     again."
         .to_owned();
-    if !has_partition_count {
-        note += " If a topic had more partitions, add them before producers start.";
+    if is_count_guessed {
+        note += " The store does not say how many partitions each topic had. If a topic had more, \
+                 add them before producers start.";
     }
     if !is_own_prefix {
         note += " The restored objects stay in their prefix, where this cluster never deletes \

@@ -2,7 +2,7 @@
 //!
 //! Invariant: a setting that the user has pointed elsewhere is not changed.
 
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::Write;
 use std::path::Path;
 
@@ -42,7 +42,8 @@ pub(super) fn configure_brokers(cluster: &ClusterDirectory, adds_tier: bool) -> 
         }
         if adds_tier && !current.contains_key(STORE_KEY) {
             let tier = cluster.path.join("tier");
-            fs::create_dir_all(&tier).with_context(|| format!("create {}", tier.display()))?;
+            let created = objects::create_private_directory(&tier);
+            created.with_context(|| format!("create {}", tier.display()))?;
             settings.push((STORE_KEY, format!("file://{}", tier.display())));
         }
         if update_file(&file, &settings)? {

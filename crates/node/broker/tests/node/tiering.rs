@@ -265,6 +265,22 @@ async fn retention_counts_each_byte_once_and_deletes_the_objects() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn late_remote_records_are_kept_unless_the_topic_sets_its_retention() {
+    for has_own_retention in [false, true] {
+        let cluster = Cluster::tiered(1, 1, "log.retention.ms=100000", "0").await;
+        cluster.set("retention.ms", "-1").await;
+        let mut batch = records::batch(BatchTemplate::new(0), &["old"], NOON_MS - 1_000_000);
+        append_to(&cluster.led(), &mut batch, Acks::All).await.unwrap();
+        cluster.until_local_start(1).await;
+        let own = has_own_retention.then_some("100000");
+        configure(&cluster, ConfigResource::topic("t"), "retention.ms", own).await;
+        pass(60 * SECOND).await;
+        assert_eq!(cluster.object_count(), if has_own_retention { 0 } else { 3 });
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_new_replica_takes_its_epochs_and_producers_from_the_tier() {
     for (keys, local_start) in [("", 10), ("follower.fetch.last.tiered.offset.enable=true", 20)] {
         let mut cluster = Cluster::tiered(3, 1, keys, "10000").await;

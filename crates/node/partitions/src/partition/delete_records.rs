@@ -32,7 +32,10 @@ impl LocalPartition {
         }
         let target = self.lock().core.delete_records_target(offset)?;
         let advanced = self.log().advance_log_start(target).await;
-        advanced.map_err(|error| self.on_log_error(&error))?;
+        if advanced.map_err(|error| self.on_log_error(&error))? && self.is_tiered() {
+            // The tier must note the new start in the store, or a restore would undo the deletion.
+            self.tier().inspect(|tier| tier.wake()).ok();
+        }
         self.with_core(|state, context| {
             state.on_moved(context);
             let deadline_ms = context.now.monotonic_ms.saturating_add(timeout_ms);

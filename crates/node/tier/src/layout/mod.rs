@@ -5,7 +5,8 @@
 //! | Aiven's | `PREFIXTOPIC-TOPICID/PARTITION/OFFSET-ID.{log,indexes,rsm-manifest}` |
 //! | `LocalTieredStorage` | `kafka-tiered-storage/TOPIC-PARTITION-TOPICID/OFFSET-ID.{log,…}` |
 //!
-//! Klamm adds one object for each cluster, the owner marker `PREFIXklamm-owner-CLUSTERID`.
+//! Klamm adds one object for each cluster, the owner marker `PREFIXklamm-owner-CLUSTERID`. In
+//! Aiven's layout, it also adds the objects of [`crate::notes`].
 
 mod chunks;
 mod custom;

@@ -40,6 +40,23 @@ fn an_ended_history_is_deleted_once_the_log_has_expired() {
 }
 
 #[test]
+fn a_segment_that_was_long_overdue_at_its_upload_ages_from_the_upload() {
+    // The newest timestamp is 9, and the retention is 20.
+    for (late_after_ms, event_ms, now_ms, is_kept) in [
+        (Some(40), 90, 110, true),
+        (Some(40), 90, 111, false),
+        (Some(40), 49, 50, false),
+        (Some(40), i64::MAX, 110, false),
+        (None, 90, 91, false),
+    ] {
+        let partition = partition([RemoteSegment { event_ms, ..segment(1, 0..10, &[(0, 0)]) }]);
+        let mut log = LocalLog { late_after_ms, now_ms, ..log(&[(0, 0)], &[10, 20]) };
+        log.retention.ms = Some(20);
+        assert_eq!(partition.retained_start(&log) == Offset(0), is_kept, "{event_ms} {now_ms}");
+    }
+}
+
+#[test]
 fn no_byte_counts_twice_towards_retention() {
     let failed = RemoteSegment { state: CopyStarted, ..segment(9, 10..20, &[(0, 10)]) };
     let overlapping = [(1, 0..10), (2, 10..20), (3, 15..30)]

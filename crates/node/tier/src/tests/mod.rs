@@ -66,6 +66,7 @@ fn log(starts: &[(i32, i64)], bounds: &[i64]) -> LocalLog {
         local_start: local.start,
         segments: segments.collect(),
         retention: Limits::default(),
+        late_after_ms: None,
         now_ms: 100,
     }
 }

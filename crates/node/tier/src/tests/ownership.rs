@@ -18,6 +18,7 @@ pub(super) struct Store {
     id_count: u128,
     pub(super) now_ms: u64,
     is_down: bool,
+    is_write_once: bool,
 }
 
 impl Store {
@@ -48,6 +49,10 @@ impl Cluster {
                     steps.push(if matches!(claim, Claim::Won(_)) { "won" } else { "claim" });
                 }
                 Step::Write(_) if store.is_down => return steps.join(" "),
+                Step::Write(marker) if store.is_write_once && store.marker.is_some() => {
+                    self.broker.on_forbidden(&renewal, marker, store.time());
+                    return steps.join(" ");
+                }
                 Step::Write(marker) => {
                     store.marker = Some(marker);
                     self.broker.on_written(marker, store.time());
@@ -147,4 +152,24 @@ fn a_marker_of_a_later_version_is_not_understood() {
     for text in [text.replace("\"version\":1", "\"version\":2"), String::new(), "[]".into()] {
         assert!(Marker::decode(text.as_bytes()).is_err(), "{text}");
     }
+}
+
+#[test]
+fn a_write_once_marker_stays_with_the_cluster_that_has_written_it() {
+    let (mut store, mut first, mut other) =
+        (Store { is_write_once: true, ..Store::default() }, Cluster::default(), Cluster::default());
+    for expected in ["claim write", "claim", "", ""] {
+        assert_eq!(first.renew(&mut store), expected);
+        assert_eq!(first.broker.standing(), Standing::Owner);
+    }
+    assert!(first.broker.is_frozen() && !first.broker.is_due(0, store.time()));
+
+    other.renew(&mut store);
+    let dispute = other.dispute();
+    other = other.restarted();
+    other.renew(&mut store);
+    assert_eq!(other.dispute(), dispute);
+    other.named_in = Some(dispute);
+    other.renew(&mut store);
+    assert_eq!(other.broker.standing(), Standing::Owner);
 }

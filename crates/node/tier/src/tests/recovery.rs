@@ -1,7 +1,9 @@
 //! The choice among manifests.
 
 use super::*;
+use crate::Layout;
 use crate::SegmentState::{CopyStarted, DeleteStarted};
+use crate::notes::RestoreNote;
 use crate::recovery::Candidates;
 
 /// Epoch 2 has begun at offset 15, after an unclean election.
@@ -52,5 +54,42 @@ fn only_a_later_upload_of_an_ended_history_is_a_rival() {
         let candidates = Candidates::new(partition([]), manifests);
         let history = candidates.history(&candidates.ends()[0], std::iter::empty(), Offset(0));
         assert_eq!(numbers(candidates.rival(&history)), expected);
+    }
+}
+
+fn note(start: i64, epoch: i32) -> RestoreNote {
+    RestoreNote { partition_count: 3, start: Offset(start), epoch: LeaderEpoch(epoch) }
+}
+
+#[test]
+fn a_note_has_a_start_only_while_a_segment_has_deleted_records() {
+    let segments = [segment(1, 10..20, &[(1, 10), (2, 15)]), segment(2, 20..30, &[(4, 20)])];
+    for (start, expected) in
+        [(10, note(0, 0)), (15, note(15, 1)), (16, note(16, 2)), (40, note(40, 4))]
+    {
+        assert_eq!(RestoreNote::of(&partition(segments.clone()), Offset(start), 3), Some(expected));
+        let key = Layout::LocalTieredStorage.note_key(&name(), expected);
+        assert_eq!(RestoreNote::parse(&key), Some((0, expected)));
+    }
+    let unfinished = RemoteSegment { state: CopyStarted, ..segment(1, 0..10, &[(0, 0)]) };
+    assert_eq!(RestoreNote::of(&partition([unfinished]), Offset(5), 3), None);
+}
+
+#[test]
+fn a_note_hides_deleted_records_but_not_later_ones_with_the_same_offsets() {
+    for (notes, start) in [
+        (vec![], 0),
+        (vec![note(12, 0), note(4, 0)], 12),
+        (vec![note(80, 1)], 15),
+        (vec![note(80, 1), note(17, 2)], 17),
+        (vec![note(80, 2)], 30),
+    ] {
+        let candidates = Candidates::new(partition([]), manifests());
+        let epochs = epochs(&[(0, 0), (2, 15)]).into_iter();
+        let mut history = candidates.history(&candidates.ends()[0], epochs, Offset(0));
+        history.skip_deleted(&notes);
+        assert_eq!(history.offsets, Offset(start)..Offset(30), "{notes:?}");
+        let count: i64 = history.links.iter().map(|it| it.offsets.end.0 - it.offsets.start.0).sum();
+        assert_eq!((count, history.unrecorded.len()), (30 - start, 3));
     }
 }

@@ -17,6 +17,22 @@ async fn with_history(broker_count: i32) -> Cluster {
 }
 
 impl Cluster {
+    /// Restores `t` with two partitions from the prefix `p/`.
+    async fn restore(&self, topic_id: protocol::Uuid, is_borrowed: bool) {
+        let prefix = "p/".to_owned();
+        let restore =
+            TopicRestore { topic_id, leader_epoch: 9, next_producer_id: 0, is_borrowed, prefix };
+        let configs =
+            [("remote.storage.enable", "true".to_owned()), (TOPIC_RESTORE, restore.to_string())];
+        let configs = configs.map(|(name, value)| CreatableTopicConfig {
+            name: name.into(),
+            value: Some(value.into()),
+        });
+        let topics = vec![CreatableTopic { configs: configs.into(), ..topic("t", 2) }];
+        let request = CreateTopicsRequest { topics, timeout_ms: 1000, ..Default::default() };
+        self.controller.context.controller.ask(&request, 7).await.unwrap();
+    }
+
     /// Restarts broker 1 without the files and directories whose names begin like this.
     async fn lose(&mut self, names: &[&str]) {
         let remove = async |cluster: &mut Self| {
@@ -70,6 +86,76 @@ async fn a_store_without_conditional_writes_is_reported_and_still_deletes() {
     cluster.led().delete_records(Some(Offset(3)), 1000).await.unwrap();
     cluster.until("a segment is deleted", |it| it.object_count() == 3).await;
     cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn segments_are_deleted_in_a_store_that_forbids_overwriting_or_listing() {
+    for forbids_overwriting in [true, false] {
+        let cluster = with_history(1).await;
+        cluster.machines.store.state().forbids_overwriting = forbids_overwriting;
+        cluster.machines.store.state().denies_listing = !forbids_overwriting;
+        if forbids_overwriting {
+            cluster.until_finding("does not allow overwriting").await;
+        }
+        cluster.led().delete_records(Some(Offset(3)), 1000).await.unwrap();
+        cluster.until("a segment is deleted", |it| it.object_count() == 3).await;
+        cluster.stop().await;
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn nothing_is_written_to_a_directory_whose_volume_is_not_mounted() {
+    let keys = "klamm.remote.storage.url=file:///tier";
+    let mut cluster = Cluster::tiered(1, 1, keys, "0").await;
+    cluster.fill(6).await;
+    cluster.until_local_start(6).await;
+    cluster.machines.store.state().usual = Fate::Fails;
+    cluster.fill(4).await;
+    let store = cluster.machines.store.clone();
+    let mut volume = objects::memory::State { is_unmounted: true, ..Default::default() };
+    cluster.restart(1, keys, async |_| std::mem::swap(&mut *store.state(), &mut volume)).await;
+    pass(120 * SECOND).await;
+    assert!(cluster.object_count() == 0 && store.state().versioned.is_empty());
+    assert_eq!(cluster.led().log().local_start_offset(), Offset(6));
+    assert_eq!(cluster.fetch(0).await, Err(ErrorCode::KAFKA_STORAGE_ERROR));
+    cluster.until_finding("Tiered storage fails").await;
+
+    volume.usual = Fate::Succeeds;
+    *store.state() = volume;
+    cluster.until_local_start(10).await;
+    cluster.assert_readable(0..10).await;
+    cluster.stop().await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_records_stay_deleted_in_a_restored_topic() {
+    for start in [4, 6] {
+        let (mut former, mut machines) = (with_history(1).await, Machines::new(1).await);
+        let store = former.machines.store.clone();
+        // After a restart, a broker deletes no object for some time.
+        former.restart(1, "", async |_| ()).await;
+        pass(2 * SECOND).await;
+        former.led().delete_records(Some(Offset(start)), 1000).await.unwrap();
+        pass(SECOND).await;
+        assert_eq!(former.object_count(), 6);
+        let topic_id = former.led().id().topic_id;
+        former.stop().await;
+
+        machines.store = store.clone();
+        store.state().versioned.retain(|key, _| !key.contains("klamm-owner"));
+        let cluster = Cluster::start_on(machines, "").await;
+        pass(SECOND).await;
+        cluster.restore(topic_id, false).await;
+        pass(10 * SECOND).await;
+        assert_eq!(cluster.offset(OffsetQuery::Earliest).await, Some(start));
+        cluster.fill(1).await;
+        cluster.assert_readable(start..7).await;
+        cluster.until("the deleted segment is gone", |it| it.key(0, ".log").is_none()).await;
+
+        assert_eq!(cluster.delete("t").await, ErrorCode::NONE);
+        cluster.until("only the marker is left", |_| store.state().versioned.len() == 1).await;
+        cluster.stop().await;
+    }
 }
 
 #[tokio::test(start_paused = true)]
@@ -138,21 +224,13 @@ async fn a_metadata_topic_with_fewer_replicas_than_the_data_is_reported() {
 async fn a_restored_partition_waits_for_its_origin_while_another_one_is_being_created() {
     let (former, mut machines) = (with_history(1).await, Machines::new(1).await);
     machines.store = former.machines.store.clone();
-    let (topic_id, prefix) = (former.led().id().topic_id, "p/".to_owned());
+    let topic_id = former.led().id().topic_id;
     former.stop().await;
     let cluster = Cluster::start_on(machines, "klamm.remote.storage.url=s3://bucket/q").await;
     pass(SECOND).await;
 
-    let restore =
-        TopicRestore { topic_id, leader_epoch: 9, next_producer_id: 0, is_borrowed: true, prefix };
-    let configs =
-        [("remote.storage.enable", "true".to_owned()), (TOPIC_RESTORE, restore.to_string())].map(
-            |(name, value)| CreatableTopicConfig { name: name.into(), value: Some(value.into()) },
-        );
-    let topics = vec![CreatableTopic { configs: configs.into(), ..topic("t", 2) }];
     cluster.machines.disk(1).stall_below(Path::new("/data/t-1"));
-    let request = CreateTopicsRequest { topics, timeout_ms: 1000, ..Default::default() };
-    cluster.controller.context.controller.ask(&request, 7).await.unwrap();
+    cluster.restore(topic_id, true).await;
     pass(SECOND).await;
     cluster.machines.disk(1).resume();
     pass(10 * SECOND).await;
