@@ -112,6 +112,7 @@ pub(super) fn run_server(
             wall_ms: system::wall_ms(),
         }),
         seed: RandomState::new().hash_one(()),
+        password_secret: security::Secret::new(net::nonce()),
         background: background.handle().clone(),
     };
     let stopped = runtime.block_on(serve(config, environment, starter, &mut presence));

@@ -13,13 +13,14 @@ use protocol::ids::LeaderEpoch;
 use protocol::sync::lock;
 use protocol::time::Now;
 use quorum::Quorum;
+use security::Secret;
 use storage::disk::Disk;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, Semaphore, watch};
 use tokio::time::Instant;
 use znode::voters::PeerLists;
 use znode::wire::{ConnectionId, ServerStatus, Submission};
-use znode::{Leader, Server};
+use znode::{Leader, PasswordSupport, Server};
 
 use crate::config::{Config, ConfigError, Member};
 use crate::kerberos::Verifier;
@@ -35,6 +36,9 @@ pub struct Environment {
     pub clock: Box<dyn Fn() -> Now + Send + Sync>,
     /// Must differ for each start of each server.
     pub seed: u64,
+    /// The key of the session passwords that this server issues. Clients must be unable to guess it,
+    /// whereas session ids reveal `seed`.
+    pub password_secret: Secret,
     /// The runtime for snapshots and TLS handshakes, so that they delay no request.
     pub background: Handle,
 }
@@ -72,6 +76,7 @@ pub(crate) struct Core {
     pub(crate) server: Server,
     pub(crate) wakers: BTreeMap<ConnectionId, Arc<Notify>>,
     pub(crate) counters: Counters,
+    pub(crate) password_support: PasswordSupport,
     /// The warnings about clients.
     pub(crate) warnings: Warnings,
 }
@@ -126,6 +131,7 @@ impl Node {
                 server,
                 wakers: BTreeMap::new(),
                 counters: Counters::default(),
+                password_support: PasswordSupport::default(),
                 warnings: Warnings::default(),
             }),
         })

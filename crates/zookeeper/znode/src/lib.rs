@@ -28,6 +28,7 @@ pub mod digest_md5;
 pub mod founding;
 pub mod kerberos;
 mod leader;
+mod password_support;
 pub mod path;
 mod response;
 mod secret;
@@ -39,6 +40,7 @@ pub mod voters;
 pub mod wire;
 
 pub use leader::{Batch, Findings, Leader};
+pub use password_support::PasswordSupport;
 pub use response::Reply;
 pub use server::{CloseReason, Connection, RecordSizes, Server, Statistics, WatchKinds, Watches};
 pub use settings::{Authentication, DigestHash, Settings};

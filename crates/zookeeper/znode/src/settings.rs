@@ -26,6 +26,8 @@ pub struct Settings {
     /// `DigestAuthenticationProvider.superDigest`.
     pub super_digest: Option<Secret>,
     pub authentication: Authentication,
+    /// `klamm.derivedSessionPasswords`.
+    pub derives_passwords: bool,
     /// The data that this server shows in `/zookeeper/config` until the first `reconfig`; empty for
     /// a standalone server.
     pub membership: String,
@@ -95,6 +97,7 @@ impl Default for Settings {
             skips_acls: false,
             super_digest: None,
             authentication: Authentication::default(),
+            derives_passwords: false,
             membership: String::new(),
             allows_reconfig: false,
             enforces_quotas: false,

@@ -246,6 +246,7 @@ fn read_settings(properties: &Properties, tick_ms: i32) -> Result<Settings, Conf
             .min(PACKET_BYTES_MAX),
         allows_ttl: properties.flag("extendedTypesEnabled")?.unwrap_or(false),
         skips_acls,
+        derives_passwords: properties.flag("klamm.derivedSessionPasswords")?.unwrap_or(false),
         allows_reconfig: properties.is_enabled("reconfigEnabled")?,
         super_digest: properties.get("DigestAuthenticationProvider.superDigest").map(Secret::new),
         enforces_quotas: properties.flag("enforceQuota")?.unwrap_or(false),

@@ -73,8 +73,8 @@ async fn greet(
     let mut out = Vec::new();
     frame(&mut out, |out| {
         FORMAT_VERSION.encode(out);
-        Hello { purpose, server_id, ensemble, leader_epoch: epoch.0, servers: Some(servers) }
-            .encode(out);
+        let (leader_epoch, servers, knows_passwords) = (epoch.0, Some(servers), Some(true));
+        Hello { purpose, server_id, ensemble, leader_epoch, servers, knows_passwords }.encode(out);
     });
     send(connection.writer.as_mut(), &out).await?;
     Ok((PacketReader::new(connection.reader), connection.writer))
@@ -98,6 +98,7 @@ async fn serve(node: &Node, Connection { reader, mut writer, .. }: Connection) -
     if hello.ensemble != node.status.borrow().ensemble {
         return Err(invalid("the peer belongs to another ensemble"));
     }
+    node.lock().password_support.note(hello.server_id, hello.knows_passwords == Some(true));
     if let Some(servers) = hello.servers {
         node.peer_lists.send_modify(|lists| lists.note(epoch, hello.server_id, servers));
     }

@@ -9,13 +9,14 @@ use std::time::Duration;
 
 use protocol::ids::{LeaderEpoch, Offset};
 use quorum::{Quorum, QuorumError};
+use security::Secret;
 use tokio::select;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout};
 use tracing::{info, warn};
 use znode::{Batch, Leader};
 
-use crate::ensemble::voter_changes::VoterChanges;
+use crate::ensemble::voter_changes::{VoterChanges, voter_ids};
 use crate::error::Error;
 use crate::node::{Leadership, Node};
 use crate::warnings::Warnings;
@@ -81,7 +82,8 @@ async fn write(
             let lines = changes.reconfigure(&request).await;
             leadership.lock().finish_reconfig(lines);
         }
-        let (state, now) = (state(), node.now());
+        let (state, now, secret) = (state(), node.now(), password_secret(node, quorum));
+        leadership.lock().set_password_secret(secret);
         let mut batch = leadership.lock().next_batch(state, now);
         reconfig = batch.reconfig.take();
         if batch.records.is_empty() && reconfig.is_some() {
@@ -105,6 +107,14 @@ async fn write(
         }
         let _ = timeout(GROUP_COMMIT_TIMEOUT, await_group(&leadership, batch.records.len())).await;
     }
+}
+
+/// The secret for the passwords of new sessions, unless a voter may run an earlier release.
+fn password_secret(node: &Node, quorum: &Quorum) -> Option<Secret> {
+    let others = voter_ids(quorum).into_iter().filter(|id| *id != node.config.server_id);
+    let core = node.lock();
+    let is_supported = core.password_support.is_complete(others, core.server.state());
+    is_supported.then(|| node.environment.password_secret.clone())
 }
 
 async fn await_group(leadership: &Leadership, record_count: usize) {

@@ -291,6 +291,7 @@ impl Ensemble {
             disk: disk.clone(),
             clock: Box::new(clock.clone()),
             seed: random.number(),
+            password_secret: security::Secret::new("simulated"),
             background: background.clone(),
         }
     }

@@ -41,6 +41,7 @@ impl Pod {
             disk: disk.clone(),
             clock: clock(),
             seed,
+            password_secret: security::Secret::new("simulated"),
             background: Handle::current(),
         };
         let server = async { ZooKeeper::bind(config, environment).await?.run(pending()).await };

@@ -64,6 +64,7 @@ impl Ensemble {
                 disk: Arc::new(HaltingDisk::new(&self.disks[id], self.operations_max[id])),
                 clock: crate::runner::clock(),
                 seed: self.seed,
+                password_secret: security::Secret::new("simulated"),
                 background: Handle::current(),
             };
             let bound = ZooKeeper::bind(self.config(id), environment);

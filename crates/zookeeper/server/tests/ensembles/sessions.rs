@@ -1,7 +1,8 @@
 //! Sessions and their ephemerals on three servers.
 
+use security::Secret;
 use tokio::time::Instant;
-use znode::wire::{ConnectRequest, CreateMode, Request};
+use znode::wire::{ConnectRequest, CreateMode, Password, Request};
 
 use crate::client::Client;
 use crate::ensemble::Ensemble;
@@ -49,6 +50,26 @@ fn a_session_moves_between_servers_with_its_ephemerals() {
             assert!(moved.finds(LOCK).await && !moved.finds("/stale").await);
             client = moved;
         }
+    });
+}
+
+#[test]
+fn no_server_admits_the_password_that_follows_from_the_id_even_while_a_server_is_down() {
+    with_three_servers(async |it, [leader, follower, other]| {
+        it.connect(leader).await.close().await;
+        for server in [leader, follower, other] {
+            it.kill(server).await;
+        }
+        it.start(leader);
+        it.start(follower);
+        let mut owner = take_lock(it, follower).await;
+        let password = Secret::new(Password::derived(owner.granted.session).reveal());
+        let guess = ConnectRequest { password, ..resume(&owner.granted) };
+        it.start(other);
+        for server in [leader, follower, other] {
+            assert_eq!(it.handshake(server, &guess).await.granted.timeout_ms, 0);
+        }
+        assert!(owner.finds(LOCK).await);
     });
 }
 

@@ -14,6 +14,7 @@ use std::sync::Arc;
 
 use protocol::mutant;
 use protocol::time::Now;
+use security::Secret;
 
 use crate::acl::Caller;
 use crate::path;
@@ -21,7 +22,7 @@ use crate::settings::Settings;
 use crate::state::State;
 use crate::wire::parts;
 use crate::wire::{
-    ErrorCode, Handshake, Jute, LogRecord, OpCode, Proposal, ReconfigRequest, SessionId, SetAcl,
+    ErrorCode, Handshake, Jute, LogRecord, OpCode, Password, Proposal, ReconfigRequest, SessionId, SetAcl,
     Submission, Txn, TxnHeader,
 };
 use expiry::{Deadlines, is_expired};
@@ -58,6 +59,7 @@ pub struct Leader {
     expired_paths: Vec<Arc<str>>,
     next_check_ms: u64,
     last_session: SessionId,
+    password_secret: Option<Secret>,
     /// The `reconfig` that ended the last batch, and its new `server.N` lines or its error.
     reconfig: Option<(Arc<Proposal>, Result<String, ErrorCode>)>,
 }
@@ -97,9 +99,16 @@ impl Leader {
             deadlines,
             expired_paths: Vec::new(),
             reconfig: None,
+            password_secret: None,
             // Positive, so that it is never taken for the owner of a container or a TTL.
             last_session: SessionId((random >> 2) as i64),
         }
+    }
+
+    /// Sets the secret from which the passwords of new sessions are computed. Without a secret, new
+    /// sessions get the derived password, which servers of earlier releases can check too.
+    pub fn set_password_secret(&mut self, secret: Option<Secret>) {
+        self.password_secret = secret.filter(|_| !self.settings.derives_passwords);
     }
 
     pub fn submit(&mut self, submission: Submission, now: Now) {
@@ -144,7 +153,11 @@ impl Leader {
                 Some(it) => self.deadlines.start(session, it.timeout_ms, now.monotonic_ms),
                 None => self.deadlines.remove(session),
             }
-            let record = LogRecord { connection, digest: state.tree().digest(), header, txn };
+            let secret = self.password_secret.as_ref().filter(|_| is_new);
+            let password = secret.map(|secret| Password::issued(secret, session));
+            let digest = state.tree().digest();
+            let record = LogRecord { connection, digest, header, txn, password };
+            state.store_password(&record);
             for stored in parts::split(record.to_bytes()) {
                 size += batch.records.push_mut(stored).len();
             }
@@ -214,7 +227,7 @@ impl Leader {
         loop {
             let proposal = self.proposals.pop()?;
             let next = if is_handshake(&proposal) {
-                admit(proposal, state)
+                admit(proposal, state, &self.settings)
             } else if proposal.header.opcode == OpCode::RECONFIG && is_next(&proposal, state) {
                 let caller = Caller { settings: &self.settings, identities: &proposal.identities };
                 match reconfig::check(caller, state, &proposal.body) {
@@ -291,13 +304,21 @@ fn is_next(proposal: &Proposal, state: &State) -> bool {
 }
 
 /// The transaction of a handshake and its proposal; `None` for a duplicate. A client that is ahead
-/// of the log gets a record without effect, after which its server rejects it.
-fn admit(proposal: Arc<Proposal>, state: &State) -> Option<(Arc<Proposal>, Txn)> {
-    let Handshake { timeout_ms, last_zxid_seen } = Jute::decode(&mut &proposal.body[..]).ok()?;
+/// of the log, or has a wrong password, gets a record without effect, after which its server rejects
+/// it.
+fn admit(
+    proposal: Arc<Proposal>,
+    state: &State,
+    settings: &Settings,
+) -> Option<(Arc<Proposal>, Txn)> {
+    let Handshake { timeout_ms, last_zxid_seen, password } =
+        Jute::decode(&mut &proposal.body[..]).ok()?;
     let Proposal { connection, session, .. } = *proposal;
     mutant!(expired_sessions_are_replaced:
         session = state.sessions().get(&session).map_or(SessionId::NONE, |_| session));
-    if last_zxid_seen > state.zxid() {
+    let password = password.unwrap_or_else(|| Password::derived(session));
+    let is_wrong = state.sessions().get(&session).is_some_and(|it| !it.accepts(session, password, settings));
+    if last_zxid_seen > state.zxid() || is_wrong {
         Some((Proposal { connection, ..Proposal::default() }.into(), Txn::Sync(String::new())))
     } else if session == SessionId::NONE {
         Some((proposal, Txn::CreateSession(timeout_ms)))

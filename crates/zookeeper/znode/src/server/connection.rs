@@ -20,12 +20,11 @@ use crate::acl::Caller;
 use crate::digest_md5::DigestError;
 use crate::kerberos;
 use crate::response::{Body, Reply, Response};
-use crate::secret::is_same_secret;
 use crate::settings::{Authentication, Settings};
 use crate::state::State;
 use crate::wire::{
     ConnectRequest, ConnectResponse, ConnectionId, DecodeError, ErrorCode, Handshake, Id, Jute,
-    OpCode, Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
+    OpCode, Password, Proposal, ReplyHeader, Request, RequestHeader, SessionId, Zxid,
 };
 
 /// The unanswered requests and unsent replies at which a connection is no longer read.
@@ -184,7 +183,7 @@ impl Connection {
         self.note_response(shared, request.header, received_ms, now);
         self.lease.renew(received_ms);
         if let Phase::Connecting(request) = &self.phase {
-            return self.end_handshake(&shared.state, &request.clone(), session);
+            return self.end_handshake(shared, &request.clone(), session);
         }
         let is_closed = request.header.opcode == OpCode::CLOSE_SESSION && response.is_ok();
         self.has_reconfig_reply |= request.header.opcode == OpCode::RECONFIG && response.is_ok();
@@ -259,24 +258,20 @@ impl Connection {
         now: Now,
     ) -> Result<(), CloseReason> {
         let ConnectRequest { session, last_zxid_seen, .. } = request;
-        let opcode = if session == SessionId::NONE {
-            OpCode::CREATE_SESSION
-        } else if is_same_secret(request.password.reveal(), password(session)) {
-            if last_zxid_seen <= shared.state.zxid() {
-                shared.active_sessions.insert(session);
-            }
-            OpCode::RESUME_SESSION
-        } else {
-            self.respond_to_handshake(&request, 0, vec![0; 16]);
-            return Err(CloseReason::WrongPassword);
-        };
+        self.check_password(shared, &request)?;
+        if shared.state.sessions().contains_key(&session) && last_zxid_seen <= shared.state.zxid() {
+            shared.active_sessions.insert(session);
+        }
+        let is_new = session == SessionId::NONE;
+        let opcode = if is_new { OpCode::CREATE_SESSION } else { OpCode::RESUME_SESSION };
+        let password = Password::from_bytes(request.password.reveal());
         let Settings { session_timeout_ms_min, session_timeout_ms_max, .. } = *shared.settings;
         self.timeout_ms =
             request.timeout_ms.max(session_timeout_ms_min).min(session_timeout_ms_max);
         self.phase = Phase::Connecting(request);
         // Nothing is served before the record of the handshake confirms this.
         self.lease.renew(now.monotonic_ms);
-        let handshake = Handshake { timeout_ms: self.timeout_ms, last_zxid_seen };
+        let handshake = Handshake { timeout_ms: self.timeout_ms, last_zxid_seen, password };
         let proposal = self.proposal(RequestHeader { xid: 0, opcode }, handshake.to_bytes());
         self.queue(shared, Proposal { session, ..proposal }, true, now);
         Ok(())
@@ -285,10 +280,13 @@ impl Connection {
     /// The state has every write that was acknowledged before the handshake began.
     fn end_handshake(
         &mut self,
-        state: &State,
+        shared: &Shared,
         request: &ConnectRequest,
         id: SessionId,
     ) -> Result<(), CloseReason> {
+        // A leader of an earlier release does not check passwords.
+        self.check_password(shared, request)?;
+        let state = &shared.state;
         let (seen, last) = (request.last_zxid_seen, state.zxid());
         let is_new = request.session == SessionId::NONE;
         if seen > last && (is_new || state.sessions().contains_key(&request.session)) {
@@ -300,8 +298,28 @@ impl Connection {
         };
         (self.phase, self.session) = (Phase::Established, id);
         self.next_sequence = session.next_sequence;
-        self.respond_to_handshake(request, self.timeout_ms, password(id));
+        let password = session.password(id, &shared.settings);
+        self.respond_to_handshake(request, self.timeout_ms, password.reveal().to_vec());
         Ok(())
+    }
+
+    /// Rejects a wrong password. A server that is behind may not know the session yet, and leaves
+    /// the check to the leader.
+    fn check_password(
+        &mut self,
+        shared: &Shared,
+        request: &ConnectRequest,
+    ) -> Result<(), CloseReason> {
+        let (id, password) = (request.session, Password::from_bytes(request.password.reveal()));
+        let may_be_right = |password| {
+            let session = shared.state.sessions().get(&id);
+            session.is_none_or(|session| session.accepts(id, password, &shared.settings))
+        };
+        if id == SessionId::NONE || password.is_some_and(may_be_right) {
+            return Ok(());
+        }
+        self.respond_to_handshake(request, 0, vec![0; 16]);
+        Err(CloseReason::WrongPassword)
     }
 
     fn respond_to_handshake(
@@ -459,16 +477,4 @@ impl Connection {
 /// Identities count, because each forwarded proposal has a copy of them.
 fn backlog_size(request: &Proposal) -> usize {
     request.body.len() + request.identities.iter().map(Id::size).sum::<usize>()
-}
-
-/// ZooKeeper's password of a session: 16 bytes from a `java.util.Random` that is seeded with its
-/// id. A session can therefore move between ZooKeeper and Klamm.
-fn password(session: SessionId) -> Vec<u8> {
-    const MULTIPLIER: i64 = 0x0005_deec_e66d;
-    let mut seed = session.0 ^ 0xb341_5c00 ^ MULTIPLIER;
-    let words = (0..4).map(|_| {
-        seed = seed.wrapping_mul(MULTIPLIER).wrapping_add(0xb);
-        (seed >> 16) as u32
-    });
-    words.flat_map(u32::to_le_bytes).collect()
 }

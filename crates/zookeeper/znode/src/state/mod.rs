@@ -14,9 +14,10 @@ use imbl::OrdMap;
 use thiserror::Error;
 
 use crate::response::{Body, Response};
+use crate::settings::Settings;
 use crate::tree::Tree;
 use crate::wire::{
-    ConnectionId, DecodeError, ErrorCode, LogRecord, SessionId, Txn, TxnHeader, Zxid,
+    ConnectionId, DecodeError, ErrorCode, LogRecord, Password, SessionId, Txn, TxnHeader, Zxid,
 };
 use changes::Changes;
 pub(crate) use changes::Event;
@@ -32,6 +33,7 @@ pub struct State {
     sessions: OrdMap<SessionId, Session>,
     zxid: Zxid,
     members: Option<Arc<str>>,
+    has_issued_passwords: bool,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +44,8 @@ pub struct Session {
     /// Increases with each record of the session. The leader drops a proposal with any other
     /// sequence, so a server can submit its proposals again after a failover.
     pub next_sequence: i64,
+    /// The password that the leader has issued with the session. It never changes.
+    password: Option<Password>,
 }
 
 /// A log or a snapshot that is corrupt. The state must not be used after this error.
@@ -59,9 +63,22 @@ pub enum StateError {
     Snapshot { zxid: Zxid },
 }
 
+impl Session {
+    /// The password that the client of the session `id` gets with each handshake.
+    pub(crate) fn password(&self, id: SessionId, settings: &Settings) -> Password {
+        let issued = self.password.filter(|_| !settings.derives_passwords);
+        issued.unwrap_or_else(|| Password::derived(id))
+    }
+
+    /// Whether a client with this password may resume the session `id`.
+    pub(crate) fn accepts(&self, id: SessionId, password: Password, settings: &Settings) -> bool {
+        self.password == Some(password) || self.password(id, settings) == password
+    }
+}
+
 impl Default for State {
     fn default() -> Self {
-        Self { tree: Tree::initial(), sessions: OrdMap::new(), zxid: Zxid(0), members: None }
+        Self::imported(Tree::initial(), BTreeMap::new(), Zxid(0))
     }
 }
 
@@ -69,9 +86,11 @@ impl State {
     /// The state of Apache ZooKeeper, whose sessions have no connection yet.
     pub(crate) fn imported(tree: Tree, timeouts_ms: BTreeMap<SessionId, i32>, zxid: Zxid) -> Self {
         let sessions = timeouts_ms.into_iter().map(|(id, timeout_ms)| {
-            (id, Session { timeout_ms, connection: ConnectionId::NONE, next_sequence: 1 })
+            let connection = ConnectionId::NONE;
+            (id, Session { timeout_ms, connection, next_sequence: 1, password: None })
         });
-        Self { tree, sessions: sessions.collect(), zxid, members: None }
+        let sessions = sessions.collect();
+        Self { tree, sessions, zxid, members: None, has_issued_passwords: false }
     }
 
     /// Applies and verifies a committed record.
@@ -87,6 +106,7 @@ impl State {
         let executed = self.execute(record.connection, &record.header, &record.txn, events);
         let response = executed.map_err(|error| StateError::Contradiction { zxid, error })?;
         self.verify_digest(record.digest)?;
+        self.store_password(record);
         Ok(response)
     }
 
@@ -113,7 +133,7 @@ impl State {
         let mut changes = Changes { tree: &mut self.tree, header, events };
         match *txn {
             Txn::CreateSession(timeout_ms) => {
-                let session = Session { timeout_ms, connection, next_sequence: 1 };
+                let session = Session { timeout_ms, connection, next_sequence: 1, password: None };
                 self.sessions.insert(header.session, session);
             }
             Txn::ResumeSession(_) => {}
@@ -124,6 +144,20 @@ impl State {
             _ => return changes.apply(txn),
         }
         Ok(Ok(Body::Empty))
+    }
+
+    /// Stores the password of the session that `record` has just created, if it has one.
+    pub(crate) fn store_password(&mut self, record: &LogRecord) {
+        if record.password.is_some()
+            && let Some(session) = self.sessions.get_mut(&record.header.session)
+        {
+            (session.password, self.has_issued_passwords) = (record.password, true);
+        }
+    }
+
+    /// Whether a leader has ever issued a session's password. All voters then knew such passwords.
+    pub const fn has_issued_passwords(&self) -> bool {
+        self.has_issued_passwords
     }
 
     pub const fn tree(&self) -> &Tree {

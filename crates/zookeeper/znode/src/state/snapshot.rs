@@ -51,8 +51,8 @@ impl State {
         let mut first = FORMAT_VERSION.to_bytes();
         state.summary().encode(&mut first);
         let sessions = state.sessions.iter().map(|(&id, session)| {
-            let Session { timeout_ms, connection, next_sequence } = *session;
-            SnapshotSession { id, timeout_ms, connection, next_sequence }.to_bytes()
+            let Session { timeout_ms, connection, next_sequence, password } = *session;
+            SnapshotSession { id, timeout_ms, connection, next_sequence, password }.to_bytes()
         });
         let mut previous_acl = None;
         let znodes = state.tree.iter().map(move |znode| {
@@ -72,6 +72,7 @@ impl State {
             session_count: self.sessions.len() as i64,
             znode_count: self.tree.znode_count() as i64,
             members: self.members().map(str::to_owned),
+            has_issued_passwords: self.has_issued_passwords.then_some(true),
         }
     }
 }
@@ -131,12 +132,14 @@ impl SnapshotLoader {
             let summary = self.summary.insert(Jute::decode(input)?);
             self.state.zxid = summary.zxid;
             self.state.members = summary.members.as_deref().map(Arc::from);
+            self.state.has_issued_passwords = summary.has_issued_passwords.is_some();
             return Ok(());
         };
         if (self.state.sessions.len() as i64) < summary.session_count {
-            let SnapshotSession { id, timeout_ms, connection, next_sequence } =
+            let SnapshotSession { id, timeout_ms, connection, next_sequence, password } =
                 Jute::decode(input)?;
-            self.state.sessions.insert(id, Session { timeout_ms, connection, next_sequence });
+            let session = Session { timeout_ms, connection, next_sequence, password };
+            self.state.sessions.insert(id, session);
             return Ok(());
         }
         let Some(record) = self.joiner.push(input)? else { return Ok(()) };

@@ -9,6 +9,7 @@ use super::codes::{
     ConnectionId, CreateMode, ErrorCode, EventType, OpCode, Purpose, SessionId, Zxid,
 };
 use super::jute::{Buffer, DecodeError, Jute, records};
+use super::password::Password;
 
 // The data model.
 records! {
@@ -90,12 +91,18 @@ records! {
         header: RequestHeader,
         body: Vec<u8>,
     }
-    Handshake { timeout_ms: i32, last_zxid_seen: Zxid }
+    Handshake {
+        timeout_ms: i32, last_zxid_seen: Zxid,
+        /// The client's password. A server that omits it has checked the derived password.
+        password: Option<Password>,
+    }
     /// The first packet to another server's election port, after the format version.
     Hello {
         purpose: Purpose, server_id: i32, ensemble: String, leader_epoch: i32,
         /// The ids in the sender's `zoo.cfg`.
         servers: Option<Vec<i32>>,
+        /// Set by a server that stores and checks issued session passwords.
+        knows_passwords: Option<bool>,
     }
     /// The end of a server's history in Apache ZooKeeper, in the order of its elections.
     #[derive(Copy, PartialOrd, Ord)]
@@ -134,8 +141,14 @@ records! {
         zxid: Zxid, digest: i64, session_count: i64, znode_count: i64,
         /// See [`State::members`](crate::State::members).
         members: Option<String>,
+        /// See [`State::has_issued_passwords`](crate::State::has_issued_passwords). A single byte is
+        /// too short for a string, so it cannot be mistaken for `members`.
+        has_issued_passwords: Option<bool>,
     }
-    SnapshotSession { id: SessionId, timeout_ms: i32, connection: ConnectionId, next_sequence: i64 }
+    SnapshotSession {
+        id: SessionId, timeout_ms: i32, connection: ConnectionId, next_sequence: i64,
+        password: Option<Password>,
+    }
     /// An empty ACL stands for the ACL of the previous record.
     SnapshotZnode { znode: NewZnode, stat: StatPersisted, child_count: i32 }
 }

@@ -1,11 +1,12 @@
 //! The records of the log: ZooKeeper's transactions in a small envelope.
 //!
 //! ```text
-//! format version: int | connection: long | digest: long | TxnHeader | the transaction
+//! format version: int | connection: long | digest: long | TxnHeader | the transaction | password
 //! ```
 
 use super::codes::{ConnectionId, ErrorCode, OpCode};
 use super::jute::{DecodeError, Jute, by_opcode};
+use super::password::Password;
 use super::records::{
     CreateContainerTxn, CreateTtlTxn, CreateTxn, EncodedTxn, PathAndVersion, SetAcl, SetData,
     TxnHeader,
@@ -49,6 +50,8 @@ pub struct LogRecord {
     pub digest: i64,
     pub header: TxnHeader,
     pub txn: Txn,
+    /// The password that the leader has issued for a new session, if any.
+    pub password: Option<Password>,
 }
 
 impl Txn {
@@ -70,13 +73,16 @@ impl Jute for LogRecord {
         self.digest.encode(out);
         self.header.encode(out);
         self.txn.encode(out);
+        self.password.encode(out);
     }
 
     fn decode(input: &mut &[u8]) -> Result<Self, DecodeError> {
         decode_version(input)?;
         let (connection, digest) = (Jute::decode(input)?, Jute::decode(input)?);
         let header = TxnHeader::decode(input)?;
-        Ok(Self { connection, digest, header, txn: Txn::decode(header.opcode, input)? })
+        let txn = Txn::decode(header.opcode, input)?;
+        let password = if let Txn::CreateSession(_) = txn { Jute::decode(input)? } else { None };
+        Ok(Self { connection, digest, header, txn, password })
     }
 }
 

@@ -9,6 +9,7 @@ mod leases;
 mod lifetimes;
 mod ordering;
 mod packets;
+mod passwords;
 mod quotas;
 mod sessions;
 mod stored;

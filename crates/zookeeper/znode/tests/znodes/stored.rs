@@ -44,13 +44,13 @@ fn from_hex(text: &str) -> Vec<Vec<u8>> {
     text.lines().map(|line| hex::decode(line).unwrap()).collect()
 }
 
-fn load(records: impl IntoIterator<Item = Vec<u8>>) -> Result<State, StateError> {
+pub(crate) fn load(records: impl IntoIterator<Item = Vec<u8>>) -> Result<State, StateError> {
     let mut loader = SnapshotLoader::default();
     records.into_iter().try_for_each(|record| loader.load(&record))?;
     loader.finish()
 }
 
-fn replay(state: State, records: &[Vec<u8>]) -> Result<State, StateError> {
+pub(crate) fn replay(state: State, records: &[Vec<u8>]) -> Result<State, StateError> {
     let mut it = Fixture::new();
     it.server.install(state);
     records.iter().try_for_each(|record| it.server.apply(record, it.now))?;
