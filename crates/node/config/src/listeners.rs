@@ -3,6 +3,9 @@
 //! Not the job of this module: opening sockets.
 //!
 //! Invariant: names are in capitals, and every listener that the node uses has a protocol.
+//!
+//! Departure from Kafka: without `listeners`, a node that advertises only loopback addresses listens
+//! only on loopback. No other machine can use such a node as intended, but could read its data.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -10,7 +13,7 @@ use std::net::IpAddr;
 use protocol::Collect;
 use security::SecurityProtocol;
 
-use crate::endpoint::{is_secured_protocol, split_address};
+use crate::endpoint::{HostPort, is_secured_protocol, split_address};
 use crate::error::ConfigError;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
@@ -47,6 +50,7 @@ pub struct Listener {
 
 type ProtocolMap = BTreeMap<String, SecurityProtocol>;
 
+pub(super) const BIND_ALL: &str = "klamm.listeners.bind.all";
 const NONROUTABLE: &str = "0.0.0.0";
 const MAP: &str = "listener.security.protocol.map";
 
@@ -61,12 +65,17 @@ impl ListenersConfig {
         let controller_names: Vec<_> = names.iter().map(|name| name.to_uppercase()).collect();
         let texts = settings.list("listeners")?.unwrap_or_default();
         let protocols = protocol_map(settings, &controller_names, &texts)?;
-        let listeners = parse(&texts, &protocols, true)?;
+        let mut listeners = parse(&texts, &protocols, true)?;
         let advertised_texts = settings.list("advertised.listeners")?;
         let advertised = match &advertised_texts {
             Some(texts) => Some(parse(texts, &protocols, false)?),
             None => None,
         };
+        if !settings.boolean(BIND_ALL)? && settings.given("listeners").is_none() {
+            let texts = advertised_texts.iter().flatten().map(String::as_str);
+            let hosts = loopback_hosts(texts).unwrap_or_default();
+            listeners.iter_mut().zip(hosts).for_each(|(listener, host)| listener.host = Some(host));
+        }
         let is_controllers = |listener: &Listener| controller_names.contains(&listener.name);
         let of_brokers = advertised.as_ref().unwrap_or(&listeners).iter();
         let of_brokers = of_brokers.filter(|listener| !is_controllers(listener));
@@ -222,6 +231,15 @@ impl ListenersConfig {
         }
         Ok(())
     }
+}
+
+/// The IP address of each advertised listener, or `None` unless all of them are on loopback.
+pub(super) fn loopback_hosts<'a>(advertised: impl Iterator<Item = &'a str>) -> Option<Vec<String>> {
+    let hosts = advertised.map(|text| match HostPort::parse(text.trim())?.host {
+        host if host.eq_ignore_ascii_case("localhost") => Some("127.0.0.1".to_owned()),
+        host => host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()).then_some(host),
+    });
+    hosts.collect()
 }
 
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners

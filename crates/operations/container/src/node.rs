@@ -168,6 +168,10 @@ fn listen_on_all_addresses(settings: &mut NodeSettings<'_, '_>) {
         let host = if is_alone { "localhost" } else { "" };
         settings.set_default("advertised.listeners", format!("PLAINTEXT://{host}:9092"));
     }
+    // A published port does not reach the container's loopback interface.
+    if settings.list("listeners").is_empty() && !settings.list("advertised.listeners").is_empty() {
+        settings.set_default("klamm.listeners.bind.all", "true");
+    }
 }
 
 fn choose_log_directories(settings: &mut NodeSettings<'_, '_>) -> Result<()> {

@@ -99,6 +99,13 @@ fn mounts(named: &[&str]) -> String {
 }
 
 #[test]
+fn a_node_that_advertises_localhost_is_reachable_through_a_published_port() {
+    for variables in ["", "KAFKA_ADVERTISED_LISTENERS=PLAINTEXT://localhost:9092"] {
+        check(variables, "\nlisteners=PLAINTEXT://:9092,CONTROLLER://127.0.0.1:9093\n");
+    }
+}
+
+#[test]
 fn the_variables_decide_the_role() {
     check("", "role=node");
     check("ZOOKEEPER_CLIENT_PORT=2181 KAFKA_OPTS=-Da=b", "role=zookeeper");

@@ -25,13 +25,16 @@ pub(super) const NETWORK_KEYS: &[ConfigKey] = keys! {
     "inter.broker.listener.name", Text, Null, Any, ReadOnly, Used,
         "Listener for traffic between brokers. Defaults to the listener named by \
          security.inter.broker.protocol.";
+    "klamm.listeners.bind.all", Boolean, Is("false"), Any, ReadOnly, Used,
+        "Whether a node without listeners binds all interfaces even if it advertises only \
+         localhost, as Kafka does. The container image sets it, so that published ports work.";
     "listener.security.protocol.map", Text,
         Is("SASL_SSL:SASL_SSL,PLAINTEXT:PLAINTEXT,SSL:SSL,SASL_PLAINTEXT:SASL_PLAINTEXT"), Any,
         PerBroker, Used,
         "Security protocol of each listener, as NAME:PROTOCOL pairs.";
     "listeners", List, Is("PLAINTEXT://:9092"), ListNotEmpty, PerBroker, Used,
         "Addresses that the node listens on, each as NAME://host:port. An empty host binds all \
-         interfaces.";
+         interfaces. If it is not set, a node that advertises only localhost binds only loopback.";
     "max.connection.creation.rate", Int, Is("2147483647"), AtLeast(0), ClusterWide, Used,
         "Maximum number of new connections per second.";
     "max.connections", Int, Is("2147483647"), AtLeast(0), ClusterWide, Used,

@@ -132,3 +132,29 @@ fn brokers_talk_on_one_listener() {
         "Listener with name OTHER defined in inter.broker.listener.name not found",
     );
 }
+
+#[test]
+fn without_listeners_a_node_that_advertises_only_loopback_listens_only_there() {
+    let check = |lines: &str, expected: &[Option<&str>]| {
+        let of_file = format!(
+            "process.roles=broker\nnode.id=1\ncontroller.listener.names=CONTROLLER\n\
+             controller.quorum.bootstrap.servers=controller:9093\nlog.dirs=/data\n{lines}"
+        );
+        let overrides = Vec::from_iter(of_file.lines().map(str::to_owned));
+        let base = Base::Standalone("/data".as_ref());
+        let without_file = BrokerConfig::load(&Sources { base, environment: &[], overrides: &overrides });
+        for (config, _) in [load_file(&of_file).unwrap(), without_file.unwrap()] {
+            let hosts = config.listeners.listeners.iter().map(|it| it.host.as_deref());
+            assert_eq!(Vec::from_iter(hosts), expected, "{lines}");
+        }
+    };
+    let localhost = "advertised.listeners=PLAINTEXT://localhost:9092";
+    check(localhost, &[Some("127.0.0.1")]);
+    check("advertised.listeners=PLAINTEXT://[::1]:9092", &[Some("::1")]);
+    check("advertised.listeners=PLAINTEXT://127.0.0.2:9092", &[Some("127.0.0.2")]);
+    check("advertised.listeners=PLAINTEXT://kafka:9092", &[None]);
+    check("advertised.listeners=PLAINTEXT://:9092", &[None]);
+    check("", &[None]);
+    check(&format!("{localhost}\nlisteners=PLAINTEXT://:9092"), &[None]);
+    check(&format!("{localhost}\nklamm.listeners.bind.all=true"), &[None]);
+}
