@@ -153,7 +153,7 @@ def check_line_breaks(node: OwnNode) -> None:
 
 
 def check_tokens(node: OwnNode) -> str:
-    """A token cannot prolong itself, outlives its owner's password, and ends with the secret key."""
+    """A token cannot prolong itself, outlives its owner's password, and ends with the secret key or its owner."""
     created = node.run(SCRAM, CAROL, "delegation-tokens --create --max-life-time-period -1").stdout
     token_id, hmac = re.search(r"(\S{22}) +(\S{88}) ", created).groups()
     holder = scram_client(token_id, hmac, options="tokenauth=true")
@@ -165,11 +165,14 @@ def check_tokens(node: OwnNode) -> str:
         expect(done, TOKEN_REQUEST_NOT_ALLOWED in done.stdout + done.stderr, True)
     done = node.run(BROKER, plain_client("admin", password("admin")), expire)
     expect(done, "DelegationTokenOwnerMismatch" in done.stdout + done.stderr, True)
-    node.tool(f"{SCRAM_USER} carol --delete-config SCRAM-SHA-512")
-    soon("the removed user is rejected", lambda: not logs_in(node, SCRAM, CAROL))
-    expect("the token of a removed user", logs_in(node, SCRAM, holder), True)
+    node.tool(f"{SCRAM_USER} carol --add-config SCRAM-SHA-512=[password=changed-secret]")
+    soon("the previous password is rejected", lambda: not logs_in(node, SCRAM, CAROL))
+    expect("the token after a new password", logs_in(node, SCRAM, holder), True)
     node.restart({"delegation.token.secret.key": "other-secret"})
     expect("a token of the previous key", logs_in(node, SCRAM, holder), False)
+    node.tool(f"{SCRAM_USER} carol --delete-config SCRAM-SHA-512")
+    soon("the removed user is rejected", lambda: not logs_in(node, SCRAM, scram_client("carol", "changed-secret")))
+    wait_for_audit(node, "deleted a delegation token", "admin", f"DelegationToken:{token_id}")
     return hmac
 
 

@@ -15,6 +15,8 @@
 //! - The TLS handshake runs in a separate task, so a slow client delays no other client.
 //! - On a SASL listener, every frame passes through the authenticator before it reaches the
 //!   service. Until the login is complete, frames have a separate size limit and budget.
+//! - Once the credential of the login is deleted, no further request starts, and delayed responses
+//!   are dropped.
 
 use super::ServerConfig;
 use super::answers::{self, Pending, Stage};
@@ -23,6 +25,7 @@ use super::flow::Flow;
 use super::handshakes::{Handshake, Handshakes};
 use super::observer::{CloseReason, Observer};
 use super::relay::{self, Relay};
+use super::revocation::Revocation;
 use super::sasl::{Sasl, Step};
 use super::security::ListenerSecurity;
 use super::service::{Answer, Handled, Outcome, Request, Service};
@@ -241,11 +244,15 @@ impl Incoming {
                 () = queue.closed() => End::AnswersEnded,
             }
         });
-        let mut ended = WhenWoken::new(ended);
+        let (mut ended, mut revocation) = (WhenWoken::new(ended), Revocation::default());
         loop {
+            if let Some(latest) = self.sasl.as_mut().and_then(|sasl| sasl.revocation.take()) {
+                revocation = latest;
+            }
             let permit = tokio::select! {
                 biased;
                 end = &mut ended => return end,
+                reason = revocation.wait() => return End::Reason(reason),
                 permit = queue.reserve() => permit,
             };
             let Ok(permit) = permit else {
@@ -254,6 +261,7 @@ impl Incoming {
             let frame = tokio::select! {
                 biased;
                 end = &mut ended => Err(end),
+                reason = revocation.wait() => Err(End::Reason(reason)),
                 frame = self.next_frame() => frame,
             };
             let frame = match frame {
@@ -268,7 +276,7 @@ impl Incoming {
                     Err(reason) => return End::Reason(reason),
                 }
             }
-            let request = match self.next_to_start(frame, &queue).await {
+            let request = match self.next_to_start(frame, &queue, &mut revocation).await {
                 Ok(request) => request,
                 Err(end) => return end,
             };
@@ -408,6 +416,7 @@ impl Incoming {
         &mut self,
         frame: Frame,
         queue: &mpsc::Sender<Box<Pending>>,
+        revocation: &mut Revocation,
     ) -> Result<Request, End> {
         let received_at = self.timeouts.last_progress_at();
         let header =
@@ -419,6 +428,7 @@ impl Incoming {
             tokio::select! {
                 biased;
                 () = queue.closed() => return Err(End::AnswersEnded),
+                reason = revocation.wait() => return Err(End::Reason(reason)),
                 turn = wait_for_turn(&self.shared, &self.flow, is_pipelined) => turn?,
             }
         }

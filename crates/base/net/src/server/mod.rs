@@ -16,6 +16,7 @@ mod output;
 mod pipeline_window;
 mod relay;
 mod reply;
+mod revocation;
 mod sasl;
 mod security;
 mod service;
@@ -48,6 +49,7 @@ pub use limits::{Allowance, AnyRate, ConnectionLimits, ConnectionRates, Listener
 pub use observer::{CloseReason, Observer, RequestSizes, RequestTimes};
 pub use relay::release_wakeups;
 pub use reply::{Fetcher, Reply, ReplyError, ReplySummary};
+pub use revocation::Revocations;
 pub use service::{Answer, Handled, Outcome, Request, Service};
 pub use timeouts::TimeoutConfig;
 

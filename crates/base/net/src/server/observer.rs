@@ -6,6 +6,7 @@ use super::reply::ReplySummary;
 use crate::framing::FrameError;
 use crate::request_context::{ConnectionContext, HeaderError, ListenerName, RequestContext};
 use crate::tls::TlsError;
+use security::Principal;
 use security::sasl::SaslError;
 use std::io;
 use std::net::SocketAddr;
@@ -109,6 +110,8 @@ pub enum CloseReason {
     Tls(TlsError),
     #[error("SASL {}authentication failed: {error}", if *is_renewal { "re-" } else { "" })]
     Sasl { error: SaslError, is_renewal: bool },
+    #[error("the credential with which {0} has logged in was deleted")]
+    Revoked(Principal),
     #[error("the client did not complete its TLS handshake or SASL login in time")]
     HandshakeTimeout,
     #[error("too many connections have not completed their TLS handshake or SASL login")]

@@ -5,8 +5,10 @@
 //! checked against the current credentials.
 
 use super::reply::Reply;
+use super::revocation::Revocation;
 use super::security::{ListenerSecurity, SaslAcceptor};
 use super::service::Request;
+use crate::BoxFuture;
 use crate::blocking::run_blocking;
 use crate::nonce::nonce;
 use protocol::ErrorCode;
@@ -15,7 +17,7 @@ use protocol::generated::{
 };
 use protocol::wire::{Message, Reader};
 use security::Principal;
-use security::sasl::{Authenticator, Challenge, Route, SaslError, TokenContext};
+use security::sasl::{Authenticator, Challenge, Mechanism, Route, SaslError, TokenContext};
 use std::mem;
 use std::sync::Arc;
 use std::time::Duration;
@@ -27,6 +29,10 @@ pub(super) struct Sasl {
     blocking: Arc<Semaphore>,
     security: watch::Receiver<ListenerSecurity>,
     origin: Instant,
+    /// The deletion of the credential that the current SCRAM exchange has looked up.
+    scram_deletion: Option<BoxFuture<'static, ()>>,
+    /// The revocation of the latest login, until the connection takes it.
+    pub(super) revocation: Option<Revocation>,
 }
 
 /// The result of a frame that the SASL layer handles instead of the service: a SaslHandshake
@@ -53,6 +59,8 @@ impl Sasl {
             blocking: Arc::clone(blocking),
             security,
             origin: Instant::now(),
+            scram_deletion: None,
+            revocation: None,
         }))
     }
 
@@ -133,7 +141,27 @@ impl Sasl {
         Some(Step { reply: Some(reply), outcome: challenge.map(|challenge| challenge.principal) })
     }
 
+    /// Checks a token, and starts to watch the credential that the token names.
     async fn check(&mut self, token: &[u8]) -> Result<Challenge, SaslError> {
+        let challenge = self.verify(token).await?;
+        let Some(revocations) = self.acceptor().revocations else { return Ok(challenge) };
+        match challenge.principal.clone() {
+            None => {
+                let login = self.authenticator.pending_scram_login();
+                self.scram_deletion = login.map(|login| revocations.watch(login));
+            }
+            Some(user) if self.authenticator.mechanism() == Some(Mechanism::Plain) => {
+                self.revocation = Some(Revocation::of_plain_user(user, self.security.clone()));
+            }
+            Some(user) => {
+                let deletion = self.scram_deletion.take();
+                self.revocation = deletion.map(|deleted| Revocation::new(user, deleted));
+            }
+        }
+        Ok(challenge)
+    }
+
+    async fn verify(&mut self, token: &[u8]) -> Result<Challenge, SaslError> {
         let (acceptor, now_ms) = (self.acceptor(), self.now_ms());
         let check = move |authenticator: &mut Authenticator, token: &[u8]| {
             let context = TokenContext {

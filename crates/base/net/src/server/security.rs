@@ -1,5 +1,6 @@
 //! The security settings of a listener. The settings can be replaced while the listener is running.
 
+use super::revocation::Revocations;
 use crate::tls::TlsAcceptor;
 use security::sasl::SaslServerConfig;
 use security::sasl::kerberos::KerberosService;
@@ -25,6 +26,9 @@ pub struct ListenerSecurity {
 pub struct SaslAcceptor {
     pub config: Arc<SaslServerConfig>,
     pub scram: Arc<dyn ScramCredentials>,
+    /// The source of deleted credentials. If it is `None`, connections outlive the deletion of
+    /// their user, also with the mechanism PLAIN.
+    pub revocations: Option<Arc<dyn Revocations>>,
     /// The validator of OAuth tokens, which is set if OAUTHBEARER is enabled.
     pub oauth: Option<Arc<dyn TokenValidator>>,
     /// The Kerberos service that accepts tickets, which is set if GSSAPI is enabled.

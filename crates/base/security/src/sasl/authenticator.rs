@@ -22,7 +22,7 @@ use super::kerberos::{self, KerberosError, KerberosService};
 use super::oauth::message::{ClientFirst, REFUSAL};
 use super::oauth::{TokenError, TokenValidator};
 use super::scram::server::{ServerExchange, is_token_extension};
-use super::scram::{ScramCredentials, ScramMechanism};
+use super::scram::{ScramCredentials, ScramLogin, ScramMechanism};
 use super::{Mechanism, plain};
 use crate::{Principal, Secret};
 
@@ -192,6 +192,19 @@ impl Authenticator {
     /// Whether the client has authenticated, even if its session has expired since.
     pub const fn has_session(&self) -> bool {
         self.session.is_some()
+    }
+
+    /// The mechanism of the session, if the client has authenticated.
+    pub fn mechanism(&self) -> Option<Mechanism> {
+        self.session.as_ref().map(|session| session.mechanism)
+    }
+
+    /// The credential that the current SCRAM exchange has looked up, and the client has yet to prove.
+    pub fn pending_scram_login(&self) -> Option<ScramLogin> {
+        match &self.exchange.as_ref()?.progress {
+            Some(Progress::Scram(scram)) => scram.login(),
+            _ => None,
+        }
     }
 
     /// Whether the next frame is a token for [`Self::authenticate`] rather than a request.

@@ -66,6 +66,7 @@ fn sasl() -> Option<SaslAcceptor> {
     Some(SaslAcceptor {
         config: Arc::new(config),
         scram: Arc::new(Alice),
+        revocations: None,
         oauth: None,
         kerberos: None,
         failure_delay: SECOND,

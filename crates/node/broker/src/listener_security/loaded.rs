@@ -9,7 +9,7 @@ use context::environment::Environment;
 use net::connector::{ClientSecurity, Identity};
 use net::kerberos;
 use net::oauth::{FetchError, Files};
-use net::server::{ListenerSecurity, SaslAcceptor};
+use net::server::{ListenerSecurity, Revocations, SaslAcceptor};
 use net::tls::TlsContext;
 use security::Secret;
 use security::sasl::LoginConfig;
@@ -186,6 +186,7 @@ impl Loaded {
     pub(super) fn server_security(
         &self,
         scram: Arc<dyn ScramCredentials>,
+        revocations: Option<Arc<dyn Revocations>>,
         failure_delay: Duration,
     ) -> ListenerSecurity {
         let SecuredListener { tls, sasl, .. } = self.settings.clone();
@@ -196,6 +197,7 @@ impl Loaded {
             sasl: sasl.map(|config| SaslAcceptor {
                 config: config.into(),
                 scram,
+                revocations,
                 oauth,
                 kerberos: self.kerberos.clone(),
                 failure_delay,

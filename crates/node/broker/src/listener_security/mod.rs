@@ -2,7 +2,8 @@
 //! state is updated when the dynamic configuration or a key store or trust store file changes.
 //!
 //! Invariants:
-//! - New settings apply only to new connections. Existing connections stay open.
+//! - New settings apply only to new connections. Existing connections stay open, unless their
+//!   PLAIN user was removed.
 //! - If the new settings or file of a [`Part`] are unusable, that part keeps its current state, and
 //!   the other parts are still updated. During startup, an unusable part instead stops the node,
 //!   because the node would otherwise fall back to static settings that may admit more clients.
@@ -15,6 +16,7 @@ mod jwks;
 mod loaded;
 mod part;
 mod providers;
+mod revocations;
 mod scram;
 
 pub use providers::check_identity_providers;
@@ -31,8 +33,9 @@ use failure_log::FailureLog;
 use loaded::{LoadError, Loaded, read_files};
 use net::connector::{ClientSecurity, Connector};
 use net::request_context::ConnectionContext;
-use net::server::ListenerSecurity;
+use net::server::{ListenerSecurity, Revocations};
 use part::Part;
+use revocations::MetadataRevocations;
 use scram::MetadataCredentials;
 use security::Principal;
 use security::tls::{OwnCertificateError, Timestamp};
@@ -59,6 +62,7 @@ pub struct NodeSecurity {
     environment: Environment,
     config: Arc<EffectiveConfig>,
     credentials: Arc<MetadataCredentials>,
+    revocations: Option<Arc<dyn Revocations>>,
     listeners: BTreeMap<String, Listener>,
     failures: Arc<FailureLog>,
 }
@@ -129,12 +133,17 @@ impl NodeSecurity {
         config: &Arc<EffectiveConfig>,
         metadata: &Arc<MetadataCache>,
     ) -> Self {
-        let tokens = config.current().config().security.delegation_tokens.clone();
-        let clock = environment.clock.clone();
+        let (current, clock) = (config.current(), environment.clock.clone());
+        let security = &current.config().security;
+        let tokens = security.delegation_tokens.clone();
+        let has_sasl = security.listeners.values().any(|listener| listener.sasl.is_some());
+        let revocations = (has_sasl && security.revokes_logins)
+            .then(|| Arc::new(MetadataRevocations::start(Arc::clone(metadata), clock.clone())) as _);
         Self {
             environment: environment.clone(),
             config: Arc::clone(config),
             credentials: Arc::new(MetadataCredentials::new(Arc::clone(metadata), clock, tokens)),
+            revocations,
             listeners: BTreeMap::new(),
             failures: Arc::default(),
         }
@@ -332,7 +341,8 @@ impl NodeSecurity {
 
     fn server_security(&self, loaded: &Loaded) -> ListenerSecurity {
         let delay_ms = self.config.current().config().security.failure_delay_ms;
-        loaded.server_security(Arc::clone(&self.credentials) as _, Duration::from_millis(delay_ms))
+        let (scram, revocations) = (Arc::clone(&self.credentials) as _, self.revocations.clone());
+        loaded.server_security(scram, revocations, Duration::from_millis(delay_ms))
     }
 
     fn log_warnings(&self) {

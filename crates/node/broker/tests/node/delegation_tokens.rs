@@ -1,5 +1,7 @@
 //! Delegation tokens on a broker and a separate controller, with ACLs.
 
+mod revocation;
+
 use super::cluster::{CONTROLLER, Machines, SECOND};
 use super::secured::{peer, secured_client};
 use super::*;

@@ -3,6 +3,10 @@
 use super::*;
 
 pub(super) const SASL_KEYS: &[ConfigKey] = keys! {
+    "klamm.sasl.revocation.enable", Boolean, Is("true"), Any, ReadOnly, Used,
+        "Whether deleting a SCRAM or PLAIN user, or revoking a delegation token, closes its \
+         connections, and whether deleting a SCRAM user revokes the user's tokens. Kafka does \
+         neither.";
     "sasl.client.callback.handler.class", Class, Null, Any, ReadOnly, Used,
         "Java class that handles SASL client callbacks. A listener with SASL accepts only Kafka's \
          default.";

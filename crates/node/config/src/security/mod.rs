@@ -55,6 +55,8 @@ pub struct SecurityConfig {
     pub listeners: BTreeMap<String, SecuredListener>,
     /// `connection.failed.authentication.delay.ms`.
     pub failure_delay_ms: u64,
+    /// `klamm.sasl.revocation.enable`.
+    pub revokes_logins: bool,
     /// None without `delegation.token.secret.key`.
     pub delegation_tokens: Option<DelegationTokenConfig>,
 }
@@ -142,6 +144,7 @@ impl SecurityConfig {
         Ok(Self {
             listeners: secured,
             failure_delay_ms,
+            revokes_logins: settings.boolean("klamm.sasl.revocation.enable")?,
             delegation_tokens: delegation_tokens(settings)?,
         })
     }

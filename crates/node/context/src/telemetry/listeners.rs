@@ -185,7 +185,8 @@ impl From<&CloseReason> for CloseKind {
             // A health check connects and closes without a TLS handshake, so a network error must
             // not count as a failed authentication.
             CloseReason::Tls(error) if error.is_network_error() => Self::ConnectionFailed,
-            CloseReason::Sasl { error: SaslError::SessionExpired, .. } => Self::SessionExpired,
+            CloseReason::Sasl { error: SaslError::SessionExpired, .. }
+            | CloseReason::Revoked(_) => Self::SessionExpired,
             CloseReason::Sasl { is_renewal: true, .. } => Self::ReauthenticationFailed,
             CloseReason::Tls(_) | CloseReason::Sasl { .. } => Self::AuthenticationFailed,
             CloseReason::HandshakeTimeout | CloseReason::TooManyHandshakes => {

@@ -4,6 +4,7 @@
 //! - The client needs ALTER on the cluster. As in Kafka, the request is accepted on every listener.
 //! - The salted password is not stored. The metadata keeps the salt, the iteration count, and the
 //!   stored key and server key that are derived from the salted password (RFC 5802).
+//! - Unlike in Kafka, deleting a user's last credential also removes the user's delegation tokens.
 //! - The response lists each user once, not necessarily in request order.
 
 use super::code_and_message;
@@ -37,7 +38,17 @@ pub(super) fn decide(
         throttle_time_ms: 0,
         results: results.collect(),
     })?;
-    Ok(Decision::new(records, response))
+    let mut revoked = match active.parts.config.security.revokes_logins {
+        true => active.controller().revoke_tokens_of_deleted_users(&records),
+        false => Vec::new(),
+    };
+    if revoked.is_empty() {
+        return Ok(Decision::new(records, response));
+    }
+    // A user may have more tokens than fit into a batch. The tokens go first, so that the user
+    // still exists after an interruption, and the client can repeat the request.
+    revoked.extend(records);
+    Ok(Decision::divisible(revoked, response))
 }
 
 fn alter(

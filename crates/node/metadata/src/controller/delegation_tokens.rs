@@ -6,15 +6,15 @@
 
 use std::collections::BTreeMap;
 
-use protocol::ErrorCode;
 use protocol::generated::metadata::{
     DelegationTokenRecord, MetadataRecord, RemoveDelegationTokenRecord,
 };
+use protocol::{Collect, ErrorCode};
 use security::Principal;
 use security::sasl::delegation::{DelegationTokenConfig, TokenHmac};
 
 use super::{Controller, Outcome};
-use crate::image::{DelegationTokensImage, token_lifetime_ms};
+use crate::image::{DelegationTokensImage, ScramMechanism, token_lifetime_ms};
 use crate::record::VersionedRecord;
 
 /// The maximum number of expired tokens that one sweep removes, as in Kafka.
@@ -85,6 +85,28 @@ impl<'a> Controller<'a> {
         }
         index.update(self.image().delegation_tokens(), config);
         Ok(TokenController { controller: self, config, index, wall_ms })
+    }
+
+    /// Returns the records that remove the tokens of the users who lose their last SCRAM credential
+    /// through `records`. Kafka keeps these tokens, so a deleted user can still log in with them.
+    pub fn revoke_tokens_of_deleted_users(
+        &self,
+        records: &[VersionedRecord],
+    ) -> Vec<VersionedRecord> {
+        let deleted = records.iter().filter_map(|each| match &each.record {
+            MetadataRecord::RemoveUserScramCredential(record) => Some(record),
+            _ => None,
+        });
+        // One request changes at most one credential of a user.
+        let deleted = deleted.filter(|record| {
+            [ScramMechanism::SHA_256, ScramMechanism::SHA_512].into_iter().all(|mechanism| {
+                mechanism.0 == record.mechanism
+                    || self.image().scram().credential(mechanism, &record.name).is_none()
+            })
+        });
+        let owners = deleted.map(|record| Principal::user(&record.name).to_string()).collect_set();
+        let tokens = self.image().delegation_tokens().iter();
+        tokens.filter(|token| owners.contains(&token.owner)).map(|token| removal(token)).collect()
     }
 
     /// Removes a limited number of expired tokens. The response is `true` if the limit was reached,

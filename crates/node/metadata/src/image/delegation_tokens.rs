@@ -49,6 +49,17 @@ impl DelegationTokensImage {
         })
     }
 
+    /// Returns whether a token of the `earlier` image is gone, or now expires sooner.
+    pub fn has_revocations_since(&self, earlier: &Self) -> bool {
+        earlier.tokens.diff(&self.tokens).any(|change| match change {
+            DiffItem::Add(..) => false,
+            DiffItem::Remove(..) => true,
+            DiffItem::Update { old: (_, old), new: (_, new) } => {
+                new.expiration_timestamp < old.expiration_timestamp
+            }
+        })
+    }
+
     /// Returns the number of tokens, including expired tokens that have not been removed yet.
     pub fn count(&self) -> usize {
         self.tokens.len()

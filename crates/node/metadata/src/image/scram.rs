@@ -7,6 +7,7 @@
 use std::sync::Arc;
 
 use imbl::OrdMap;
+use imbl::ordmap::DiffItem;
 use protocol::generated::metadata::{
     MetadataRecord, RemoveUserScramCredentialRecord, UserScramCredentialRecord,
 };
@@ -20,9 +21,20 @@ use super::SnapshotWriter;
 pub struct ScramMechanism(pub i8);
 
 /// The SCRAM credentials, by mechanism and user name.
-#[derive(Debug, Clone, Default, PartialEq)]
+#[derive(Debug, Clone, Default)]
 pub struct ScramImage {
     credentials: OrdMap<(ScramMechanism, String), Arc<ScramCredential>>,
+    /// The number of credentials that were removed since the image was loaded from a snapshot.
+    removal_count: u64,
+    /// The `removal_count` at the creation of each credential. Snapshots do not store it.
+    generations: OrdMap<(ScramMechanism, String), u64>,
+}
+
+/// Two images of one offset are equal, even if they were loaded from different snapshots.
+impl PartialEq for ScramImage {
+    fn eq(&self, other: &Self) -> bool {
+        self.credentials == other.credentials
+    }
 }
 
 impl ScramMechanism {
@@ -57,12 +69,15 @@ impl ScramImage {
             server_key: Secret::new(record.server_key.clone()),
             iterations: record.iterations,
         };
+        self.generations.entry(key.clone()).or_insert(self.removal_count);
         self.credentials.insert(key, Arc::new(credential));
     }
 
     pub(super) fn remove(&mut self, record: &RemoveUserScramCredentialRecord) {
         let key = (ScramMechanism(record.mechanism), record.name.clone());
         self.credentials.remove(&key);
+        self.generations.remove(&key);
+        self.removal_count += 1;
     }
 
     pub(super) fn write(&self, writer: &mut SnapshotWriter) {
@@ -78,6 +93,18 @@ impl ScramImage {
     pub fn credential(&self, mechanism: ScramMechanism, user: &str) -> Option<&ScramCredential> {
         let credential = self.credentials.get(&(mechanism, user.to_owned()));
         credential.map(Arc::as_ref)
+    }
+
+    /// Returns a number that grows when the credential is deleted and created again, but not when
+    /// its password changes. Loading a snapshot resets the number to 0.
+    pub fn generation(&self, mechanism: ScramMechanism, user: &str) -> Option<u64> {
+        self.generations.get(&(mechanism, user.to_owned())).copied()
+    }
+
+    /// Returns whether a credential of the `earlier` image is gone, or has another generation.
+    pub fn has_removals_since(&self, earlier: &Self) -> bool {
+        let mut changes = earlier.generations.diff(&self.generations);
+        changes.any(|change| !matches!(change, DiffItem::Add(..)))
     }
 
     /// Returns every credential with its mechanism and user name.

@@ -42,6 +42,7 @@ fn server(password: &'static str, lifetime_ms: u64) -> ListenerSecurity {
     let sasl = Some(SaslAcceptor {
         config,
         scram,
+        revocations: None,
         oauth: None,
         kerberos: None,
         failure_delay: FAILURE_DELAY,

@@ -40,6 +40,13 @@ pub struct ScramCredential {
     pub iterations: i32,
 }
 
+/// The stored credential against which a SCRAM login is checked.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum ScramLogin {
+    User { mechanism: ScramMechanism, name: String },
+    DelegationToken { id: String },
+}
+
 /// The source of a server's credentials.
 pub trait ScramCredentials: fmt::Debug + Send + Sync {
     fn get(&self, mechanism: ScramMechanism, user: &str) -> Option<ScramCredential>;

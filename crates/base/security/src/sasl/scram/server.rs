@@ -8,7 +8,7 @@
 use aws_lc_rs::constant_time::verify_slices_are_equal;
 use base64::prelude::{BASE64_STANDARD, Engine};
 
-use super::{ITERATIONS, ScramCredential, ScramMechanism, attribute, xor};
+use super::{ITERATIONS, ScramCredential, ScramLogin, ScramMechanism, attribute, xor};
 use crate::Secret;
 use crate::sasl::authenticator::Identity;
 use crate::sasl::{Mechanism, SaslError, TokenContext};
@@ -91,6 +91,15 @@ impl ServerExchange {
         }
         let signature = mechanism.hmac(self.credential.server_key.reveal(), message.as_bytes());
         Ok((identity, format!("v={}", BASE64_STANDARD.encode(signature)).into_bytes()))
+    }
+
+    /// The credential that the client must prove, or none for an unknown user.
+    pub(in crate::sasl) fn login(&self) -> Option<ScramLogin> {
+        let name = self.user.clone();
+        Some(match self.identity.as_ref()?.principal.is_token_authenticated() {
+            true => ScramLogin::DelegationToken { id: name },
+            false => ScramLogin::User { mechanism: self.mechanism, name },
+        })
     }
 
     /// The final message without its proof, and the proof; none unless it belongs to this exchange.
