@@ -4,6 +4,7 @@
 use client::exception::Exception;
 use java::LenientPattern;
 use metadata::topic_names;
+use protocol::topic::TopicName;
 
 use crate::cluster;
 
@@ -19,13 +20,28 @@ impl TopicPattern {
     /// # Errors
     /// When it is no regular expression.
     pub(crate) fn parse(text: &str) -> Result<Self, Exception> {
-        let text = text.trim().replace(',', "|").replace(' ', "");
-        let text = text.trim_matches(['"', '\'']);
-        let whole_name = LenientPattern::new(text).map_err(|_| Exception {
+        let text = normalize(text);
+        let whole_name = LenientPattern::new(&text).map_err(|_| Exception {
             class: "java.lang.RuntimeException",
             message: format!("{text} is an invalid regex."),
         })?;
         Ok(Self { whole_name })
+    }
+
+    /// Like [`Self::parse`], for a command that changes topics. An alternative that is a legal topic
+    /// name matches only that topic. In Kafka, `orders.v1` also matches `orders-v1`.
+    pub(crate) fn parse_for_change(text: &str) -> Result<Self, Exception> {
+        let (text, mut depth) = (normalize(text), 0);
+        // Inside a group, a bar does not separate whole names.
+        let is_separator = |character| {
+            depth += i32::from(character == '(') - i32::from(character == ')');
+            character == '|' && depth <= 0
+        };
+        let alternatives = text.split(is_separator).map(|part| match part.parse::<TopicName>() {
+            Ok(_) => part.replace('.', r"\."),
+            Err(_) => part.to_owned(),
+        });
+        Self::parse(&Vec::from_iter(alternatives).join("|"))
     }
 
     /// Whether the pattern matches a topic; internal topics can be excluded.
@@ -40,6 +56,10 @@ pub(crate) fn matches(pattern: &LenientPattern, topic: &str) -> bool {
         cluster::warn(format_args!("skipping topic {topic}: {error}"));
         false
     })
+}
+
+fn normalize(text: &str) -> String {
+    text.trim().replace(',', "|").replace(' ', "").trim_matches(['"', '\'']).to_owned()
 }
 
 #[cfg(test)]
@@ -61,6 +81,21 @@ mod tests {
         assert_eq!(allowed("a.?b", &topics), ["ab", "a.b"]);
         assert_eq!(allowed(".*", &topics), ["a", "ab", "b", "a.b"]);
         assert_eq!(allowed("", &topics), [""; 0]);
+    }
+
+    #[test]
+    fn a_change_takes_a_legal_name_literally() {
+        let check = |text: &str, expected: &[&str]| {
+            let pattern = TopicPattern::parse_for_change(text).unwrap();
+            let topics = ["a.b", "a-b", "c.d", "c-d"].into_iter();
+            assert_eq!(Vec::from_iter(topics.filter(|it| pattern.allows(it, true))), expected);
+        };
+        for text in ["a.b,c.d", " 'a.b, c.d' ", "a.b|c.d", r"a\.b,c.d", r"(c\.d),a.b"] {
+            check(text, &["a.b", "c.d"]);
+        }
+        check("...", &[]);
+        check("a.b,c.*", &["a.b", "c.d", "c-d"]);
+        check("(x|a.|y)b", &["a.b", "a-b"]);
     }
 
     #[test]

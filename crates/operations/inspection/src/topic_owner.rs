@@ -2,7 +2,11 @@
 //!
 //! Kafka marks only three of these topics as internal, so the others are recognized by their names.
 
+mod similar_applications;
+
 use protocol::topic_names::{BALANCER, REMOTE_LOG_METADATA, is_internal};
+
+pub use similar_applications::topics_of_others;
 
 const STREAMS_SUFFIXES: [&str; 4] = [
     "-changelog",

@@ -128,6 +128,36 @@ fn only_internal_topics_of_the_application_are_deleted() {
 }
 
 #[test]
+fn the_topics_of_applications_with_a_longer_id_are_kept() {
+    let stage = start("application-reset-similar");
+    let own = [
+        "app-KSTREAM-AGGREGATE-STATE-STORE-0000000001-changelog",
+        "app-eu-changelog",
+        "app-order-totals-changelog",
+        "app-word-counts-changelog",
+    ];
+    let kept = [
+        "app-eu-counts-changelog",
+        "app-us-KSTREAM-KEY-SELECT-0000000002-repartition",
+        "app-us-counts-changelog",
+        "in",
+    ];
+    own.iter().chain(&kept[..3]).for_each(|topic| stage.create_topic(topic, 1));
+    // The application `app-eu` is stopped, `app-us` has no group, and `app-order` is a consumer.
+    let commit = "consumer-groups --group app-eu --topic in --reset-offsets --to-latest --execute";
+    assert_eq!(stage.tool(commit).ended().code, Some(0));
+    let consumer = stage.consumer("--topic in --group app-order --from-beginning");
+    assert_eq!(consumer.line(), "record");
+
+    let ran = reset(&stage, "--input-topics in");
+    let warning = "keeping topic app-eu-counts-changelog, which belongs to the application app-eu;";
+    assert!(ran.code == Some(0) && ran.errors.contains(warning), "{ran:?}");
+    assert_eq!(topics(&stage), kept);
+    reset(&stage, "--internal-topics app-eu-counts-changelog").succeeded();
+    assert_eq!(topics(&stage), kept[1..]);
+}
+
+#[test]
 fn an_active_application_is_reset_only_with_force() {
     let stage = start("application-reset-active");
     let arguments = "--topic in --group app --from-beginning";

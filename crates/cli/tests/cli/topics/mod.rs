@@ -35,6 +35,20 @@ fn topics_are_created_listed_and_deleted() {
 }
 
 #[test]
+fn a_period_in_a_name_matches_no_other_topic_when_altering_or_deleting() {
+    let cluster = Cluster::start("topics-similar");
+    for topic in ["orders.v1", "orders-v1"] {
+        cluster.run("topics", &format!("--create --topic {topic} --partitions 1")).succeeded();
+    }
+    cluster.run("topics", "--alter --topic orders.v1 --partitions 2").succeeded();
+    cluster.run("topics", "--delete --topic orders.v1").succeeded();
+    let again = cluster.run("topics", "--delete --topic orders.v1");
+    expect_failure(again, ILLEGAL, "Topic 'orders.v1' does not exist as expected");
+    let listed = cluster.run("topics", "--list --output json").objects();
+    assert!(matches!(&listed[..], [topic] if topic["partitionCount"] == 1), "{listed:?}");
+}
+
+#[test]
 fn a_topic_exists_once_and_that_may_be_no_failure() {
     let cluster = Cluster::start("topics-twice");
     let create = "--create --topic dotted.name";

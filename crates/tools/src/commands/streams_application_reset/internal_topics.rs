@@ -1,9 +1,9 @@
 //! The selection and deletion of an application's internal topics.
 //!
-//! As in Kafka, only the name identifies them: `ID-`, and a suffix that Kafka Streams generates.
-//! The rule cannot tell the topics of the application `shop-eu` from those of `shop`.
+//! As in Kafka, their names have `ID-` and a suffix that Kafka Streams generates. Unlike in Kafka,
+//! a reset of `shop` keeps the topics of `shop-eu`, unless `--internal-topics` names them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 use client::Admin;
@@ -16,10 +16,12 @@ use super::options::Options;
 use crate::cluster;
 
 /// Deletes the internal topics among `topics`, or the subset that `--internal-topics` names.
+/// `foreign` has the topics of applications with a similar id, each with that id.
 pub(super) async fn delete(
     admin: &Admin,
     options: &Options<'_>,
     topics: &BTreeSet<&str>,
+    foreign: &BTreeMap<&str, String>,
     out: &mut dyn Output,
 ) -> Result<()> {
     let mut inferred: Vec<&str> = topics.iter().copied().collect();
@@ -33,6 +35,15 @@ pub(super) async fn delete(
                        be deleted.";
         return Err(Exception::illegal_argument(message).into());
     }
+    inferred.retain(|topic| {
+        let Some(owner) = foreign.get(topic).filter(|_| specified.is_empty()) else { return true };
+        cluster::warn(format_args!(
+            "keeping topic {topic}, which belongs to the application {owner}; if it belongs to {} \
+             instead, delete it with --internal-topics before you start the application",
+            options.application_id
+        ));
+        false
+    });
     let (kind, selected) = match specified {
         [] => ("inferred", inferred.as_slice()),
         _ => ("specified", specified),

@@ -14,6 +14,7 @@ use std::collections::BTreeSet;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use inspection::topic_owner::topics_of_others;
 use protocol::Collect;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -58,6 +59,7 @@ async fn reset(options: &Options<'_>, out: &mut dyn Output) -> Result<ExitCode> 
     let topics = admin.list_topics().await?;
     let topics: BTreeSet<&str> =
         topics.iter().filter(|topic| !topic.is_internal).map(|topic| &*topic.name).collect_set();
+    let foreign = topics_of_others(&admin, options.application_id, &topics).await?;
     if options.is_dry_run {
         out.heading(
             "----Dry run displays the actions which will be performed when running Streams Reset \
@@ -65,7 +67,7 @@ async fn reset(options: &Options<'_>, out: &mut dyn Output) -> Result<ExitCode> 
         )?;
     }
     offsets::reset(&admin, options, &topics, &offset_reset, out).await?;
-    internal_topics::delete(&admin, options, &topics, out).await?;
+    internal_topics::delete(&admin, options, &topics, &foreign, out).await?;
     let is_complete = options.user_topics().all(|topic| topics.contains(topic));
     Ok(if is_complete { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }

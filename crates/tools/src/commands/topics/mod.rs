@@ -2,7 +2,7 @@
 //!
 //! Departures from Kafka's tool: topics are described in the order of their names, where Kafka's
 //! tool has no fixed order; `--partition-size-limit-per-response` has no effect, because the admin
-//! client chooses the size of its pages.
+//! client chooses the size of its pages; `--delete` and `--alter` take a legal topic name literally.
 
 mod alter;
 mod assignment;
@@ -158,8 +158,9 @@ impl Action {
 impl Selection {
     fn of(parsed: &Parsed) -> Result<Self, Exception> {
         let topic = parsed.single("topic")?;
-        let is_pattern = !parsed.values.has("create");
-        let pattern = topic.filter(|_| is_pattern).map(TopicPattern::parse);
+        let is_change = parsed.values.has("delete") || parsed.values.has("alter");
+        let parse = if is_change { TopicPattern::parse_for_change } else { TopicPattern::parse };
+        let pattern = topic.filter(|_| !parsed.values.has("create")).map(parse);
         Ok(Self {
             topic: topic.map(str::to_owned),
             pattern: pattern.transpose()?,

@@ -38,7 +38,7 @@ const OPTIONS: &[OptionSpec] = &[
         "topic",
         "TOPIC",
         "With --create, the topic name. Otherwise a regular expression for the whole name, or a \
-         comma-separated list of them.",
+         comma-separated list of them. --delete and --alter take a legal topic name literally.",
     ),
     OptionSpec::optional(
         "topic-id",
