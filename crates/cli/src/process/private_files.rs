@@ -1,7 +1,7 @@
 //! Files and folders that only their owner can read.
 
 use std::fs::{self, DirBuilder, File, Permissions};
-use std::io::Write;
+use std::io::{self, Write};
 use std::os::unix::fs::{DirBuilderExt, OpenOptionsExt, PermissionsExt};
 use std::path::Path;
 
@@ -14,6 +14,13 @@ const FOLDER_MODE: u32 = 0o700;
 pub(crate) fn create_folder(path: &Path) -> Result<()> {
     let created = DirBuilder::new().mode(FOLDER_MODE).create(path);
     created.with_context(|| format!("create {}", path.display()))
+}
+
+/// Creates a folder unless it exists, in which case it keeps its mode. Missing parents get the usual
+/// mode.
+pub(crate) fn ensure_folder(path: &Path) -> io::Result<()> {
+    path.parent().map_or(Ok(()), fs::create_dir_all)?;
+    DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(path)
 }
 
 /// Closes an existing folder to other users.

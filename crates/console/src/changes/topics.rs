@@ -70,8 +70,7 @@ pub(super) async fn delete(caller: &Caller, name: String) -> Result<Plan> {
         Difference::removed("Topic id", topic.id),
         Difference::removed("Partitions", topic.partitions.len()),
     ];
-    let pattern = as_pattern(&name);
-    let command = caller.settings.command("topics", &["--delete", "--topic", &pattern]);
+    let command = caller.settings.command("topics", &["--delete", "--topic", &name]);
     let mut preview = Preview::new(format!("Delete topic {name}"), rows, command);
     let warning = "All records of the topic, including any in tiered storage, and the offsets that \
                    groups have committed for it, are deleted. This cannot be undone.";
@@ -91,7 +90,7 @@ pub(super) async fn grow(caller: &Caller, name: String, total: i32) -> Result<Pl
         Error::check(result.error_code, result.error_message.as_deref())?;
     }
     let rows = vec![Difference::changed("Partitions", topic.partitions.len(), total)];
-    let arguments = ["--alter", "--topic", &as_pattern(&name), "--partitions", &total.to_string()];
+    let arguments = ["--alter", "--topic", &name, "--partitions", &total.to_string()];
     let command = caller.settings.command("topics", &arguments);
     let mut preview = Preview::new(format!("Add partitions to {name}"), rows, command);
     let warning = "Keys map to other partitions afterwards, so consumers may see the records of a \
@@ -140,9 +139,4 @@ pub(super) fn reject_internal(topic: &client::Topic) -> Result<()> {
     let message = format!("{} is an internal topic; this change would lose its state", topic.name);
     let is_internal = topic.is_internal || TopicOwner::of(&topic.name) == Some(TopicOwner::Brokers);
     if is_internal { Err(ApiError::bad_request(message)) } else { Ok(()) }
-}
-
-/// `topics --delete` and `--alter` take a regular expression, in which `a.b` would match `a-b`.
-fn as_pattern(name: &str) -> String {
-    name.replace('.', "\\.")
 }

@@ -8,8 +8,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::endpoint::is_secured_protocol;
+use crate::endpoint::{HostPort, is_secured_protocol};
 use crate::error::ConfigWarning;
+use crate::listeners::{BIND_ALL, loopback_hosts};
 use protocol::Collect;
 use protocol::address::split_host_port;
 
@@ -170,14 +171,17 @@ fn voter_port(given: &Given) -> Option<u16> {
 }
 
 /// The listeners, with one for the controller, and its port. Without `listeners` they are the
-/// advertised ones on all addresses of the machine, as in the apache/kafka image.
+/// advertised ones: on loopback if all are advertised there, and otherwise on all addresses of the
+/// machine, as in the apache/kafka image.
 fn listeners(given: &Given) -> (String, u16) {
     let name = entries(given, CONTROLLER_NAMES).next().unwrap_or(CONTROLLER);
     let is_local = !has_remote_controllers(given);
     let host = if is_local { "127.0.0.1" } else { "" };
     let mut listeners = match (given.get(LISTENERS), given.get(ADVERTISED)) {
         (Some(listeners), _) => listeners.clone(),
-        (None, Some(advertised)) => on_all_addresses(advertised),
+        (None, Some(advertised)) => {
+            on_loopback(given, advertised).unwrap_or_else(|| on_all_addresses(advertised))
+        }
         (None, None) if has_role(given, "broker") => format!("PLAINTEXT://{host}:9092"),
         (None, None) => String::new(),
     };
@@ -198,6 +202,16 @@ fn listeners(given: &Given) -> (String, u16) {
         listeners.push_str(&format!("{separator}{name}://{host}:{port}"));
     }
     (listeners, port)
+}
+
+fn on_loopback(given: &Given, advertised: &str) -> Option<String> {
+    let binds_all = given.get(BIND_ALL).is_some_and(|it| it.trim().eq_ignore_ascii_case("true"));
+    let hosts = loopback_hosts(advertised.split(',')).filter(|_| !binds_all)?;
+    let listeners = advertised.split(',').map(str::trim).zip(hosts).map(|(text, host)| {
+        let (name, port) = (text.split_once("://")?.0, HostPort::parse(text)?.port);
+        Some(format!("{name}://{}", HostPort { host, port }))
+    });
+    Some(listeners.collect::<Option<Vec<_>>>()?.join(","))
 }
 
 fn on_all_addresses(advertised: &str) -> String {

@@ -56,6 +56,8 @@ pub async fn export(disk: &dyn Disk, config: &Config, target: &Path) -> Result<E
     let state = replay(log).map_err(|source| Error::State { directory, source })?;
     let export = Export::new(state, end.epoch, election_epoch);
     let export = export.ok_or_else(|| Error::directory(&complete, "the zxid is out of range"))?;
+    // The export has every znode, so a new target is closed to other users too.
+    create_directory(disk, target).await?;
     let partial = disk::with_suffix(&complete, ".klamm-partial");
     write(disk, &export, config.uses_digests, &partial).await?;
     disk.rename(&partial, &complete).await?;

@@ -15,6 +15,7 @@ use tools::system;
 use super::directory::CONFIG_FILE;
 use super::properties::{HOST, Properties};
 use crate::node_tools::storage::{FormatPlan, scram};
+use crate::process::private_files;
 use crate::server::credentials::{Authority, CONTROLLER_LISTENER, User};
 use crate::server::draft;
 
@@ -83,7 +84,7 @@ fn prepare(
     admin: Option<&Secret>,
 ) -> Result<()> {
     let file = folder.join(CONFIG_FILE);
-    let written = fs::create_dir_all(folder).and_then(|()| fs::write(&file, node.text()));
+    let written = private_files::ensure_folder(folder).and_then(|()| fs::write(&file, node.text()));
     written.with_context(|| format!("write {}", file.display()))?;
     let mut config = node_files::configuration(&file)?;
     // The file has them relative to the folder, which is not where this command works.

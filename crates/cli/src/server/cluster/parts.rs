@@ -29,8 +29,8 @@ use crate::server::selection::real;
 
 pub(super) const ALL: OptionSpec = OptionSpec::flag(
     "all",
-    "Also start a schema registry, a Connect worker and the web console. With --secure, the \
-     registry and the worker get a password. Later starts keep these parts.",
+    "Also start a schema registry, a Connect worker and the web console. In a secured cluster, \
+     each of them requires a login. Later starts keep these parts.",
 );
 pub(super) const REGISTRY: OptionSpec =
     OptionSpec::flag("schema-registry", "Also start a schema registry, and print its address.");
@@ -65,7 +65,6 @@ pub(super) struct Wish {
     pub(super) part: Part,
     /// None keeps the part's port.
     port: Option<u16>,
-    needs_password: bool,
 }
 
 impl Wish {
@@ -83,9 +82,18 @@ impl Wish {
             let (port, is_all) = (port.transpose()?, values.has(ALL.long));
             if is_all || port.is_some() || values.has(flag.long) {
                 part.check_is_built()?;
-                // Scripts rely on a registry without a password after `--secure --schema-registry`.
-                let needs_password = part == Part::Worker || (part == Part::Registry && is_all);
-                wishes.push(Self { part, port, needs_password });
+                wishes.push(Self { part, port });
+            }
+        }
+        Ok(wishes)
+    }
+
+    /// The stopped parts of a secured cluster that an earlier release has left without a password.
+    pub(super) fn of_unprotected(cluster: &ClusterDirectory) -> Result<Vec<Self>> {
+        let mut wishes = Vec::new();
+        for (part, process) in Part::of(cluster)? {
+            if part.needs_password(cluster) && process.is_none() && part.login(cluster)?.is_none() {
+                wishes.push(Self { part, port: None });
             }
         }
         Ok(wishes)
@@ -100,13 +108,13 @@ impl Wish {
                  file.\n",
                 part.name()
             );
-            let written =
-                fs::create_dir_all(cluster.path.join(FOLDER)).and_then(|()| fs::write(&file, text));
+            let created = private_files::ensure_folder(&cluster.path.join(FOLDER));
+            let written = created.and_then(|()| fs::write(&file, text));
             written.with_context(|| format!("write {}", file.display()))?;
         }
         let port = self.port.or(part.port(cluster)?).unwrap_or(part.default_port());
         let mut settings = vec![("listeners", format!("http://{HOST}:{port}"))];
-        if self.needs_password && cluster.is_secure() {
+        if part.needs_password(cluster) {
             let passwords = cluster.path.join(PASSWORD_FILE);
             if !passwords.exists() {
                 let password = Random::from_system()?.uuid();
@@ -248,6 +256,11 @@ impl Part {
         let Some(process) = self.process(cluster)? else { return Ok(false) };
         let stopped = process.ask_to_stop().and_then(|()| process.wait(None));
         stopped.with_context(|| format!("stop the {}", self.name()))
+    }
+
+    /// A part acts with the rights of the cluster's admin. The console has its own access token.
+    fn needs_password(self, cluster: &ClusterDirectory) -> bool {
+        cluster.is_secure() && self.service().is_some()
     }
 
     fn process(self, cluster: &ClusterDirectory) -> Result<Option<RunningNode>> {

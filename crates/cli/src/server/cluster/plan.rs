@@ -110,7 +110,7 @@ impl Plan {
         }
         let is_there = path.exists();
         let context = || format!("create cluster in {}", path.display());
-        fs::create_dir_all(path).with_context(context)?;
+        private_files::ensure_folder(path).with_context(context)?;
         let created = self.fill(path, &nodes).with_context(context);
         if created.is_err() && !is_there {
             // It is empty again.

@@ -59,7 +59,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let path = directory_of(&values);
     let id = id.as_deref().map(node_id).transpose()?;
     let plan = Plan::of(&values)?;
-    let wishes = Wish::all_of(&values)?;
+    let mut wishes = Wish::all_of(&values)?;
     let found = match id {
         Some(_) => Some(ClusterDirectory::open(path)?),
         None => ClusterDirectory::find(path)?,
@@ -72,6 +72,9 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         }
         None => plan.create(path)?,
     };
+    if id.is_none() {
+        wishes.extend(Wish::of_unprotected(&cluster)?);
+    }
     for wish in &wishes {
         // The console's token is stored nowhere, so only a restart can print its address again.
         if wish.save(&cluster)? || wish.part == Part::Console {
@@ -140,7 +143,7 @@ fn print_parts(
     for (part, url) in urls {
         if *part != Part::Console {
             let is_open = cluster.is_secure() && part.login(cluster)?.is_none();
-            let note = if is_open { " without a password (--all gives it one)" } else { "" };
+            let note = if is_open { " without a password until it restarts" } else { "" };
             let url = url.trim_end_matches('/');
             out.heading(&format!("the {} is listening at {url}{note}", part.name()))?;
             continue;

@@ -1,6 +1,7 @@
 //! The snapshot and the log of a ZooKeeper server.
 
 use std::fs::File;
+use std::os::unix::fs::PermissionsExt;
 
 use super::unpack_all;
 use crate::program::Ran;
@@ -18,6 +19,18 @@ fn znodes_keep_their_data_acls_and_sequence_numbers() {
         let ran = Ran::from(shell.output().unwrap());
         assert_eq!(ran.code, Some(0), "{}: {ran:?}", copy.release);
         assert_eq!(responses(&ran.out), responses(&copy.recorded), "{}", copy.release);
+    }
+}
+
+#[test]
+fn other_users_cannot_read_an_export() {
+    for copy in unpack_all("zookeeper") {
+        let ran = copy.directory.klamm("zookeeper export backup zoo.cfg");
+        assert_eq!(ran.code, Some(0), "{}: {ran:?}", copy.release);
+        for name in ["backup", "backup/version-2", "backup/version-2/currentEpoch"] {
+            let mode = copy.directory.path(name).metadata().unwrap().permissions().mode();
+            assert_eq!(mode & 0o007, 0, "{name}");
+        }
     }
 }
 

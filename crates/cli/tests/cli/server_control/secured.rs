@@ -110,6 +110,48 @@ fn a_secured_cluster_serves_only_what_is_allowed_and_can_be_operated_like_any_ot
 }
 
 #[test]
+#[cfg(feature = "schemas")]
+fn the_registry_of_a_secured_cluster_rejects_anonymous_writes() {
+    use std::io::{Read, Write};
+    use std::net::TcpStream;
+
+    let stage = Stage::new("cluster-secure-registry");
+    let (port, registry_port) = (free_ports(), free_ports());
+    let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/schemas/order-1.avsc");
+    let check = |options: &str| {
+        klamm(&stage, &format!("cluster start {options}")).succeeded();
+        let mut anonymous = TcpStream::connect(("127.0.0.1", registry_port)).unwrap();
+        write!(anonymous, "DELETE /subjects/a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
+        let mut status = [0; 12];
+        anonymous.read_exact(&mut status).unwrap();
+        let registered = klamm(&stage, &format!("schemas register a {file} --profile klamm-cluster"));
+        klamm(&stage, "cluster stop").succeeded();
+        assert_eq!((&status, registered.code), (b"HTTP/1.1 401", Some(0)), "{registered:?}");
+    };
+    check(&format!("--secure --nodes 1 --port {port} --schema-registry-port {registry_port}"));
+    // Earlier releases have written no password into the registry's file.
+    let earlier = format!("listeners=http://127.0.0.1:{registry_port}\n");
+    stage.directory.write("klamm-cluster/parts/schema-registry.properties", &earlier);
+    check("");
+}
+
+#[test]
+fn other_users_cannot_read_a_plaintext_cluster_and_an_existing_directory_keeps_its_mode() {
+    let stage = Stage::new("cluster-private");
+    let (new, existing) = (stage.folder().join("new"), stage.folder().join("existing"));
+    fs::create_dir(&existing).unwrap();
+    fs::set_permissions(&existing, fs::Permissions::from_mode(0o755)).unwrap();
+    for name in ["new", "existing"] {
+        let start = format!("cluster start --nodes 1 --port {} --data {name}", free_ports());
+        klamm(&stage, &start).succeeded();
+        klamm(&stage, &format!("cluster stop --data {name}")).succeeded();
+    }
+    assert_private(&new);
+    assert_private(&existing.join("node-1"));
+    assert_eq!(existing.metadata().unwrap().permissions().mode() & 0o777, 0o755);
+}
+
+#[test]
 fn a_plaintext_cluster_is_not_started_as_a_secured_one() {
     let stage = Stage::new("cluster-not-secure");
     klamm(&stage, &format!("cluster start --nodes 1 --port {}", free_ports())).succeeded();
