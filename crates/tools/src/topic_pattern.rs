@@ -28,8 +28,8 @@ impl TopicPattern {
         Ok(Self { whole_name })
     }
 
-    /// Like [`Self::parse`], for a command that changes topics. An alternative that is a legal topic
-    /// name matches only that topic. In Kafka, `orders.v1` also matches `orders-v1`.
+    /// Like [`Self::parse`], for a command that changes topics. An alternative that is a legal
+    /// topic name matches only that topic. In Kafka, `orders.v1` also matches `orders-v1`.
     pub(crate) fn parse_for_change(text: &str) -> Result<Self, Exception> {
         let (text, mut depth) = (normalize(text), 0);
         // Inside a group, a bar does not separate whole names.

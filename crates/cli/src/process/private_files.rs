@@ -16,8 +16,8 @@ pub(crate) fn create_folder(path: &Path) -> Result<()> {
     created.with_context(|| format!("create {}", path.display()))
 }
 
-/// Creates a folder unless it exists, in which case it keeps its mode. Missing parents get the usual
-/// mode.
+/// Creates a folder unless it exists, in which case it keeps its mode. Missing parents get the
+/// usual mode.
 pub(crate) fn ensure_folder(path: &Path) -> io::Result<()> {
     path.parent().map_or(Ok(()), fs::create_dir_all)?;
     DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(path)

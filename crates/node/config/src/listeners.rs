@@ -4,8 +4,9 @@
 //!
 //! Invariant: names are in capitals, and every listener that the node uses has a protocol.
 //!
-//! Departure from Kafka: without `listeners`, a node that advertises only loopback addresses listens
-//! only on loopback. No other machine can use such a node as intended, but could read its data.
+//! Departure from Kafka: without `listeners`, a node that advertises only loopback addresses
+//! listens only on loopback. No other machine can use such a node as intended, but could read its
+//! data.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -36,8 +36,8 @@ pub struct Environment {
     pub clock: Box<dyn Fn() -> Now + Send + Sync>,
     /// Must differ for each start of each server.
     pub seed: u64,
-    /// The key of the session passwords that this server issues. Clients must be unable to guess it,
-    /// whereas session ids reveal `seed`.
+    /// The key of the session passwords that this server issues. Clients must be unable to guess
+    /// it, whereas session ids reveal `seed`.
     pub password_secret: Secret,
     /// The runtime for snapshots and TLS handshakes, so that they delay no request.
     pub background: Handle,

@@ -199,7 +199,8 @@ impl Authenticator {
         self.session.as_ref().map(|session| session.mechanism)
     }
 
-    /// The credential that the current SCRAM exchange has looked up, and the client has yet to prove.
+    /// The credential that the current SCRAM exchange has looked up, and the client has yet to
+    /// prove.
     pub fn pending_scram_login(&self) -> Option<ScramLogin> {
         match &self.exchange.as_ref()?.progress {
             Some(Progress::Scram(scram)) => scram.login(),

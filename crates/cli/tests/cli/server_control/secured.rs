@@ -124,7 +124,8 @@ fn the_registry_of_a_secured_cluster_rejects_anonymous_writes() {
         write!(anonymous, "DELETE /subjects/a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
         let mut status = [0; 12];
         anonymous.read_exact(&mut status).unwrap();
-        let registered = klamm(&stage, &format!("schemas register a {file} --profile klamm-cluster"));
+        let registered =
+            klamm(&stage, &format!("schemas register a {file} --profile klamm-cluster"));
         klamm(&stage, "cluster stop").succeeded();
         assert_eq!((&status, registered.code), (b"HTTP/1.1 401", Some(0)), "{registered:?}");
     };

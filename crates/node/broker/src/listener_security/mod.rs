@@ -137,8 +137,9 @@ impl NodeSecurity {
         let security = &current.config().security;
         let tokens = security.delegation_tokens.clone();
         let has_sasl = security.listeners.values().any(|listener| listener.sasl.is_some());
-        let revocations = (has_sasl && security.revokes_logins)
-            .then(|| Arc::new(MetadataRevocations::start(Arc::clone(metadata), clock.clone())) as _);
+        let revocations = (has_sasl && security.revokes_logins).then(|| {
+            Arc::new(MetadataRevocations::start(Arc::clone(metadata), clock.clone())) as _
+        });
         Self {
             environment: environment.clone(),
             config: Arc::clone(config),

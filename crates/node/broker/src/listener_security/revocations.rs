@@ -1,7 +1,7 @@
 //! Tells connections when their SCRAM credential or delegation token has left the metadata.
 //!
-//! The metadata changes several times a second, so connections do not follow it themselves. One task
-//! follows it, and wakes the connections only if something was revoked.
+//! The metadata changes several times a second, so connections do not follow it themselves. One
+//! task follows it, and wakes the connections only if something was revoked.
 
 use context::clock::Clock;
 use context::metadata_cache::{MetadataCache, Published};
@@ -124,7 +124,8 @@ mod tests {
 
     fn set(name: &str, password: u8) -> MetadataRecord {
         let (name, mechanism, stored_key) = (name.to_owned(), 1, vec![password]);
-        let record = UserScramCredentialRecord { name, mechanism, stored_key, ..Default::default() };
+        let record =
+            UserScramCredentialRecord { name, mechanism, stored_key, ..Default::default() };
         MetadataRecord::UserScramCredential(record)
     }
 

@@ -142,7 +142,8 @@ fn without_listeners_a_node_that_advertises_only_loopback_listens_only_there() {
         );
         let overrides = Vec::from_iter(of_file.lines().map(str::to_owned));
         let base = Base::Standalone("/data".as_ref());
-        let without_file = BrokerConfig::load(&Sources { base, environment: &[], overrides: &overrides });
+        let without_file =
+            BrokerConfig::load(&Sources { base, environment: &[], overrides: &overrides });
         for (config, _) in [load_file(&of_file).unwrap(), without_file.unwrap()] {
             let hosts = config.listeners.listeners.iter().map(|it| it.host.as_deref());
             assert_eq!(Vec::from_iter(hosts), expected, "{lines}");

@@ -1,8 +1,8 @@
 //! Tells the internal topics of the Streams application `shop` from those of `shop-eu`.
 //!
 //! The name `shop-eu-totals-changelog` fits both applications, because a store's name may contain a
-//! hyphen. Such a topic belongs to the longest application id that the cluster shows: as the id of a
-//! group, or in front of a name that Kafka Streams has generated.
+//! hyphen. Such a topic belongs to the longest application id that the cluster shows: as the id of
+//! a group, or in front of a name that Kafka Streams has generated.
 
 use std::collections::{BTreeMap, BTreeSet};
 

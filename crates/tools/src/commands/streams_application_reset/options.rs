@@ -43,8 +43,8 @@ pub const TOOL: Tool = Tool {
         OptionSpec::optional(
             "internal-topics",
             "TOPIC,...",
-            "Delete only these internal topics, even if they seem to belong to an application whose \
-             id starts with this id and a hyphen.",
+            "Delete only these internal topics, even if they seem to belong to an application \
+             whose id starts with this id and a hyphen.",
         ),
         reset_options::SHIFT_BY,
         reset_options::TO_DATETIME,

@@ -2,7 +2,8 @@
 //!
 //! Departures from Kafka's tool: topics are described in the order of their names, where Kafka's
 //! tool has no fixed order; `--partition-size-limit-per-response` has no effect, because the admin
-//! client chooses the size of its pages; `--delete` and `--alter` take a legal topic name literally.
+//! client chooses the size of its pages; `--delete` and `--alter` take a legal topic name
+//! literally.
 
 mod alter;
 mod assignment;

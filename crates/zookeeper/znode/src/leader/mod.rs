@@ -22,8 +22,8 @@ use crate::settings::Settings;
 use crate::state::State;
 use crate::wire::parts;
 use crate::wire::{
-    ErrorCode, Handshake, Jute, LogRecord, OpCode, Password, Proposal, ReconfigRequest, SessionId, SetAcl,
-    Submission, Txn, TxnHeader,
+    ErrorCode, Handshake, Jute, LogRecord, OpCode, Password, Proposal, ReconfigRequest, SessionId,
+    SetAcl, Submission, Txn, TxnHeader,
 };
 use expiry::{Deadlines, is_expired};
 use queue::{Queue, is_handshake};
@@ -304,8 +304,8 @@ fn is_next(proposal: &Proposal, state: &State) -> bool {
 }
 
 /// The transaction of a handshake and its proposal; `None` for a duplicate. A client that is ahead
-/// of the log, or has a wrong password, gets a record without effect, after which its server rejects
-/// it.
+/// of the log, or has a wrong password, gets a record without effect, after which its server
+/// rejects it.
 fn admit(
     proposal: Arc<Proposal>,
     state: &State,
@@ -317,7 +317,8 @@ fn admit(
     mutant!(expired_sessions_are_replaced:
         session = state.sessions().get(&session).map_or(SessionId::NONE, |_| session));
     let password = password.unwrap_or_else(|| Password::derived(session));
-    let is_wrong = state.sessions().get(&session).is_some_and(|it| !it.accepts(session, password, settings));
+    let is_wrong =
+        state.sessions().get(&session).is_some_and(|it| !it.accepts(session, password, settings));
     if last_zxid_seen > state.zxid() || is_wrong {
         Some((Proposal { connection, ..Proposal::default() }.into(), Txn::Sync(String::new())))
     } else if session == SessionId::NONE {

@@ -1,7 +1,7 @@
 //! The password with which a client resumes its session.
 //!
-//! Apache ZooKeeper derives the password from the session's id. Every ephemeral znode shows that id,
-//! so any client can take over the session. Here, the leader instead issues an unpredictable
+//! Apache ZooKeeper derives the password from the session's id. Every ephemeral znode shows that
+//! id, so any client can take over the session. Here, the leader instead issues an unpredictable
 //! password, which the log and the snapshots store. A session without a stored password has the
 //! derived password, because it was imported or an earlier release has created it.
 //!

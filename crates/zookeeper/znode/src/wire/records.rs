@@ -141,8 +141,8 @@ records! {
         zxid: Zxid, digest: i64, session_count: i64, znode_count: i64,
         /// See [`State::members`](crate::State::members).
         members: Option<String>,
-        /// See [`State::has_issued_passwords`](crate::State::has_issued_passwords). A single byte is
-        /// too short for a string, so it cannot be mistaken for `members`.
+        /// See [`State::has_issued_passwords`](crate::State::has_issued_passwords). A single byte
+        /// is too short for a string, so it cannot be mistaken for `members`.
         has_issued_passwords: Option<bool>,
     }
     SnapshotSession {
