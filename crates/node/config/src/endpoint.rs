@@ -1,9 +1,13 @@
 //! Addresses as configurations spell them.
 
 use std::fmt;
+use std::net::IpAddr;
 
 use protocol::address::{Brackets, split_host_port};
 use security::SecurityProtocol;
+
+/// The key that makes a node without `listeners` bind all interfaces, whatever it advertises.
+pub(super) const BIND_ALL: &str = "klamm.listeners.bind.all";
 
 /// A host and a port.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -51,6 +55,15 @@ pub(super) fn split_address(text: &str) -> Option<(&str, u16)> {
     let (host, port, brackets) = split_host_port(text);
     let port = port.filter(|port| port.bytes().all(|byte| byte.is_ascii_digit()))?.parse().ok()?;
     (brackets != Brackets::Unpaired && is_host(host)).then_some((host, port))
+}
+
+/// The IP address of each advertised listener, or `None` unless all of them are on loopback.
+pub(super) fn loopback_hosts<'a>(advertised: impl Iterator<Item = &'a str>) -> Option<Vec<String>> {
+    let hosts = advertised.map(|text| match HostPort::parse(text.trim())?.host {
+        host if host.eq_ignore_ascii_case("localhost") => Some("127.0.0.1".to_owned()),
+        host => host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()).then_some(host),
+    });
+    hosts.collect()
 }
 
 /// Whether the text has only what names and addresses of hosts are made of.

@@ -14,7 +14,7 @@ use std::net::IpAddr;
 use protocol::Collect;
 use security::SecurityProtocol;
 
-use crate::endpoint::{HostPort, is_secured_protocol, split_address};
+use crate::endpoint::{BIND_ALL, is_secured_protocol, loopback_hosts, split_address};
 use crate::error::ConfigError;
 use crate::node::NodeConfig;
 use crate::quorum::QuorumConfig;
@@ -51,7 +51,6 @@ pub struct Listener {
 
 type ProtocolMap = BTreeMap<String, SecurityProtocol>;
 
-pub(super) const BIND_ALL: &str = "klamm.listeners.bind.all";
 const NONROUTABLE: &str = "0.0.0.0";
 const MAP: &str = "listener.security.protocol.map";
 
@@ -232,15 +231,6 @@ impl ListenersConfig {
         }
         Ok(())
     }
-}
-
-/// The IP address of each advertised listener, or `None` unless all of them are on loopback.
-pub(super) fn loopback_hosts<'a>(advertised: impl Iterator<Item = &'a str>) -> Option<Vec<String>> {
-    let hosts = advertised.map(|text| match HostPort::parse(text.trim())?.host {
-        host if host.eq_ignore_ascii_case("localhost") => Some("127.0.0.1".to_owned()),
-        host => host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()).then_some(host),
-    });
-    hosts.collect()
 }
 
 /// The security protocol of each listener. Without a map of the user's, the controller's listeners

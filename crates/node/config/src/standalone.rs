@@ -8,9 +8,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::endpoint::{HostPort, is_secured_protocol};
+use crate::endpoint::{BIND_ALL, HostPort, is_secured_protocol, loopback_hosts};
 use crate::error::ConfigWarning;
-use crate::listeners::{BIND_ALL, loopback_hosts};
 use protocol::Collect;
 use protocol::address::split_host_port;
 
