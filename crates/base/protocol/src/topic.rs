@@ -13,6 +13,11 @@ use std::sync::Arc;
 /// The topic whose log has the metadata of the cluster.
 pub const METADATA_TOPIC: &str = "__cluster_metadata";
 
+/// A key in the configuration of a CreateTopics request, which is never stored. The key lets
+/// Klamm's controller replace the request's replication factor with one replica per broker, up to
+/// three. Other controllers respond with INVALID_CONFIG, and the sender retries without the key.
+pub const AUTOMATIC_REPLICAS: &str = "klamm.automatic.replicas";
+
 /// A valid topic name: 1 to 249 of the characters `a-z A-Z 0-9 . _ -`, but neither `.` nor `..`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct TopicName(Arc<str>);

@@ -87,7 +87,7 @@ pub struct PartitionDescription {
 impl NewTopic {
     /// A configuration key for [`Admin::create_topic`]. The key lets Klamm's controller replace the
     /// topic's replication factor with one replica per broker, up to three.
-    pub const AUTOMATIC_REPLICAS: &str = "klamm.automatic.replicas";
+    pub const AUTOMATIC_REPLICAS: &str = protocol::topic::AUTOMATIC_REPLICAS;
 
     /// A topic whose replicas the controller places.
     pub fn new(name: impl Into<String>, partition_count: i32, replication_factor: i16) -> Self {

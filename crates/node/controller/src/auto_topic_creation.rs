@@ -20,12 +20,13 @@ use std::fmt;
 use std::sync::{Arc, Mutex};
 
 use config::{BrokerConfig, InternalTopicsConfig, MetadataTopicSettings};
-use metadata::controller::{AUTOMATIC_REPLICAS, WAITING_FOR_BROKERS, check_topic_name};
+use metadata::controller::{WAITING_FOR_BROKERS, check_topic_name};
 use net::request_context::RequestContext;
 use protocol::ErrorCode;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::{CreateTopicsRequest, CreateTopicsResponse};
 use protocol::sync::lock;
+use protocol::topic::AUTOMATIC_REPLICAS;
 use tracing::{info, warn};
 
 use crate::ControllerChannel;

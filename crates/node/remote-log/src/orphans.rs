@@ -14,10 +14,6 @@ use std::time::Duration;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use metadata::image::MetadataImage;
 use protocol::ErrorCode;
-use protocol::generated::describe_quorum_request::{PartitionData, TopicData};
-use protocol::generated::{DescribeQuorumRequest, DescribeQuorumResponse};
-use protocol::ids::Offset;
-use protocol::topic::METADATA_TOPIC;
 use tier::deletion::{Occasion, TopicState, is_in_charge};
 use tier::{PartitionName, RemoteSegment};
 use tokio::time::timeout;
@@ -119,17 +115,8 @@ impl RemoteLog {
 
     /// Waits until this broker has applied all metadata that is committed now.
     async fn catch_up_with_controller(&self) -> Result<(), ErrorCode> {
-        let partitions = vec![PartitionData { partition_index: 0 }];
-        let topics = vec![TopicData { topic_name: METADATA_TOPIC.into(), partitions }];
-        let response = self.parts.controller.ask(&DescribeQuorumRequest { topics }, 2).await?;
-        let response: DescribeQuorumResponse<'_> = response.decode()?;
-        let quorum = response.topics.first().and_then(|topic| topic.partitions.first());
-        let quorum = quorum.ok_or(response.error_code)?;
-        // A new controller has no high watermark at first.
-        if quorum.error_code != ErrorCode::NONE || quorum.high_watermark <= 0 {
-            return Err(ErrorCode::NOT_CONTROLLER);
-        }
-        self.parts.metadata.wait_until_applied(Offset(quorum.high_watermark)).await;
+        let end_offset = self.parts.controller.high_watermark().await?;
+        self.parts.metadata.wait_until_applied(end_offset).await;
         Ok(())
     }
 

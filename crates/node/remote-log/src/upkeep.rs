@@ -9,7 +9,6 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
-use metadata::image::ConfigResource;
 use net::SpawnInSet;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::sync::lock;
@@ -206,19 +205,9 @@ impl RemoteLog {
                 })
                 .collect(),
             retention: if config.delete { retention } else { Limits::default() },
-            late_after_ms: self.late_after_ms(partition),
+            late_after_ms: config.late_after_ms(),
             now_ms: self.parts.environment.clock.now_for_deletion().wall_ms,
         }
-    }
-
-    /// Returns the age above which records are late, or `None` if the topic sets `retention.ms`.
-    fn late_after_ms(&self, partition: &LocalPartition) -> Option<i64> {
-        const MARGIN_MS_MAX: i64 = 24 * 3_600_000;
-        let (published, config) = (self.parts.metadata.current(), partition.log().config());
-        let topic = ConfigResource::topic(partition.topic_partition().topic.as_str());
-        let is_default = published.image.configs().value(&topic, "retention.ms").is_none();
-        let retention_ms = config.retention_ms.filter(|_| is_default)?;
-        Some(retention_ms.saturating_add(retention_ms.min(MARGIN_MS_MAX)))
     }
 
     fn backoff(&self, failure_count: u32) -> Duration {

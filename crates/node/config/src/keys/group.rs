@@ -81,7 +81,8 @@ pub(super) const GROUP_KEYS: &[ConfigKey] = keys! {
     "offsets.topic.num.partitions", Int, Is("50"), AtLeast(1), ReadOnly, Used,
         "Number of partitions with which __consumer_offsets is created.";
     "offsets.topic.replication.factor", Short, Is("3"), AtLeast(1), ReadOnly, Used,
-        "Replication factor with which __consumer_offsets is created.";
+        "Replication factor with which __consumer_offsets is created. If unset, the topic starts \
+         with the brokers that exist, and grows to three replicas.";
     "offsets.topic.segment.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
         "Segment size of __consumer_offsets.";
 };

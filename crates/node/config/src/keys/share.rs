@@ -111,7 +111,8 @@ pub(super) const SHARE_KEYS: &[ConfigKey] = keys! {
         Used,
         "Interval at which obsolete records are deleted from __share_group_state.";
     "share.coordinator.state.topic.replication.factor", Short, Is("3"), AtLeast(1), ReadOnly, Used,
-        "Replication factor with which __share_group_state is created.";
+        "Replication factor with which __share_group_state is created. If unset, the topic starts \
+         with the brokers that exist, and grows to three replicas.";
     "share.coordinator.state.topic.segment.bytes", Int, Is("104857600"), AtLeast(1), ReadOnly, Used,
         "Segment size of __share_group_state.";
     "share.coordinator.threads", Int, Is("1"), AtLeast(1), ReadOnly, WithoutMeaning(Internals),

@@ -7,12 +7,12 @@ use protocol::generated::create_topics_request::{
     CreatableReplicaAssignment, CreatableTopic, CreateTopicsRequest,
 };
 use protocol::generated::metadata::{MetadataRecord, ProducerIdsRecord, TopicRecord};
-use protocol::topic::METADATA_TOPIC;
+use protocol::topic::{AUTOMATIC_REPLICAS, METADATA_TOPIC};
 use protocol::{Collect, ErrorCode, Uuid};
 
 use super::configs::MIN_INSYNC_REPLICAS;
 use super::growth::note_short_topic;
-use super::replica_defaults::{AUTOMATIC_REPLICAS, FULL_FACTOR, FULL_MINIMUM};
+use super::replica_defaults::{FULL_FACTOR, FULL_MINIMUM};
 use super::topic_name::check_topic_name;
 use super::{
     ApiError, ConfigOperation, ConfigUpdate, Controller, Outcome, Random, check_record_count,

@@ -75,9 +75,7 @@ pub use log_reports::LogReports;
 pub use placement::{Random, UsableBroker, place};
 pub use producer_ids::ProducerIdBlock;
 pub use reassign_partitions::{OngoingReassignment, ReassignmentResult};
-pub use replica_defaults::{
-    AUTOMATIC_REPLICAS, Circumstances, ReplicaSettings, WAITING_FOR_BROKERS,
-};
+pub use replica_defaults::{Circumstances, ReplicaSettings, WAITING_FOR_BROKERS};
 pub use scram_credentials::{ScramAlteration, ScramResult, UserScramAlteration};
 pub use topic_name::check_topic_name;
 pub use unclean_recovery::{RUNNING_REPLICA_WAIT_MS, Recovery};

@@ -16,6 +16,7 @@ use protocol::ErrorCode;
 use protocol::generated::create_topics_request::CreatableTopic;
 use protocol::generated::metadata::register_broker_record::BrokerFeature;
 use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
+use protocol::topic::AUTOMATIC_REPLICAS;
 use protocol::topic_names::CONSUMER_OFFSETS;
 
 use super::broker_history::NEW_CLUSTER_MS;
@@ -24,11 +25,6 @@ use super::growth::GROWING_TOPICS;
 use super::{ApiError, Controller, UsableBroker};
 use crate::image::{BrokerRegistration, ConfigResource};
 use crate::record::VersionedRecord;
-
-/// A key in the configuration of a CreateTopics request, which is never stored. The key lets the
-/// controller replace the request's replication factor with its own choice. Kafka's controllers and
-/// earlier releases reject the key with INVALID_CONFIG, and the sender then retries without it.
-pub const AUTOMATIC_REPLICAS: &str = "klamm.automatic.replicas";
 
 /// The message of the error for a topic that waits for further brokers. The error's code is
 /// THROTTLING_QUOTA_EXCEEDED, because Kafka's admin client retries a creation after that code.
