@@ -20,7 +20,7 @@ from itertools import pairwise
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic
-from measuring import Figures, cpu_seconds, java_variables, resident_mib, steady
+from measuring import WITHOUT_FSYNC, Figures, cpu_seconds, java_variables, resident_mib, steady
 from node import Launcher
 from process import Process
 from waiting import until
@@ -43,6 +43,7 @@ class Nodes(Launcher):
         count = len(self.ids)
         internal = ("offsets.topic", "share.coordinator.state.topic")
         return super().properties(node) | {
+            **(WITHOUT_FSYNC if count == 1 else {}),
             **{f"{topic}.num.partitions": 1 for topic in internal},
             **{f"{topic}.replication.factor": count for topic in internal},
             "share.coordinator.state.topic.min.isr": min(count, 2),

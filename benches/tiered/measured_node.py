@@ -14,7 +14,7 @@ from pathlib import Path
 
 from confluent_kafka import Producer
 from confluent_kafka.admin import AdminClient, AlterConfigOpType, ConfigEntry, ConfigResource
-from measuring import java_variables
+from measuring import WITHOUT_FSYNC, java_variables
 from node import write_properties
 from process import Process
 from seaweed import Seaweed
@@ -43,7 +43,7 @@ Settings = dict[str, object]
 class MeasuredNode(TieredNode):
     def __init__(self, klamm: str, scratch: Path, server: str, settings: Settings, **environment: str) -> None:
         self.server = server
-        super().__init__(klamm, scratch, SETTINGS | settings)
+        super().__init__(klamm, scratch, WITHOUT_FSYNC | SETTINGS | settings)
         self.process.environment |= environment
         self.payload = scratch / "payload"
         self.payload.write_text(random.Random(0).randbytes(RECORD_BYTES // 2).hex())

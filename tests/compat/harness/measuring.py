@@ -11,6 +11,8 @@ from process import Process
 Figures = dict[str, float]
 
 RUNS_MIN, RUNS_MAX = 3, 6
+# Kafka's default, which a single Klamm node needs in order to omit fsync too.
+WITHOUT_FSYNC = {"log.flush.interval.messages": 2**63 - 1}
 KAFKA_COLLECTOR = (
     "-XX:-UseSerialGC -XX:+UseG1GC -XX:MaxGCPauseMillis=20 -XX:InitiatingHeapOccupancyPercent=35 -XX:+ExplicitGCInvokesConcurrent"
 )
