@@ -92,6 +92,9 @@ class Deployment:
             # All brokers share the machine's disk, however full that disk is.
             f"cluster balance --execute --sample-seconds 0 --max-disk-use 100 {servers}",
             f"configs --alter --entity-type brokers --entity-default --add-config klamm.balancer.mode=heal {servers}",
+            # The controller stores a note for itself, and announces the elections in advance.
+            f"configs --alter --entity-type brokers --entity-default --add-config min.insync.replicas=1 {servers}",
+            f"leader-election --election-type preferred --all-topic-partitions {servers}",
             f"schemas register notes-value note.proto --url {machine.registry.url}",
             f"schemas compatibility notes-value FULL --url {machine.registry.url}",
             f"tier verify --url {self.cluster.store}",
