@@ -1,4 +1,5 @@
 # Kafka's tool prints the configurations of a topic by a hash table of their names; ours by name.
+s/(Configs: .*)(flush.messages=[0-9]+),(.*)/\1\3,\2/
 s/(Configs: )(cleanup.policy=compact,delete),(min.insync.replicas=1),/\1\3,\2,/
 # A warning of our own about topics that look like a slip.
 /^  2\| WARN topic [^ ]+ does not exist /d

@@ -1,6 +1,7 @@
 //! The replicas and the minimum ISR of topics that name neither, and the growth of internal topics.
 
 use protocol::generated::create_topics_request::CreatableTopicConfig;
+use protocol::topic::AUTOMATIC_REPLICAS;
 use protocol::topic_names::{CONSUMER_OFFSETS, REMOTE_LOG_METADATA, TRANSACTION_STATE};
 
 use super::*;
