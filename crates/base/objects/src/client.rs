@@ -5,8 +5,8 @@
 
 use std::collections::BTreeSet;
 use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
-use std::sync::{Arc, OnceLock};
+use std::sync::atomic::Ordering;
+use std::sync::{Arc, Mutex, OnceLock};
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -49,7 +49,7 @@ struct Shared {
     environment: ConfigMap,
     /// Built for the first request, and again until that succeeds.
     backend: OnceCell<Backend>,
-    expects_objects: AtomicBool,
+    expected_folders: Mutex<Vec<String>>,
 }
 
 /// The bytes go to a task, which aborts the upload unless they end with `None`.
@@ -61,8 +61,8 @@ struct Streaming {
 /// The store with this scheme: `s3`, `az`, `gs` or `file`. `options` has the `storage.*` keys of
 /// Aiven's plugin. It sends no request; invalid options fail every later one.
 pub fn open(scheme: &'static str, options: ConfigMap, environment: ConfigMap) -> Arc<dyn Store> {
-    let (backend, expects_objects) = (OnceCell::new(), AtomicBool::new(false));
-    Arc::new(Client(Arc::new(Shared { scheme, options, environment, backend, expects_objects })))
+    let (backend, expected_folders) = (OnceCell::new(), Mutex::default());
+    Arc::new(Client(Arc::new(Shared { scheme, options, environment, backend, expected_folders })))
 }
 
 fn runtime() -> Handle {
@@ -134,8 +134,8 @@ impl Store for Client {
         })
     }
 
-    fn expect_objects(&self, is_expected: bool) {
-        self.0.expects_objects.store(is_expected, Ordering::Relaxed);
+    fn expect_folders(&self, folders: Vec<String>) {
+        *protocol::sync::lock(&self.0.expected_folders) = folders;
     }
 
     fn runtime(&self) -> Handle {
@@ -150,8 +150,8 @@ impl Shared {
         if let Some(root) = root_of(self.scheme, &self.options) {
             let creates = self.options.get("create") == Some("true") && !self.backend.initialized();
             let prepare = if creates { create_root } else { check_root };
-            let expects_objects = self.expects_objects.load(Ordering::Relaxed);
-            let prepared = tokio::task::spawn_blocking(move || prepare(&root, expects_objects));
+            let expected = protocol::sync::lock(&self.expected_folders).clone();
+            let prepared = tokio::task::spawn_blocking(move || prepare(&root, &expected));
             prepared.await.map_err(failed)?.map_err(StoreError::Failed)?;
         }
         let build = async || Backend::new(self.scheme, &self.options, &self.environment);
@@ -479,7 +479,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn an_empty_directory_is_refused_once_objects_are_expected() {
+    async fn a_directory_without_the_earlier_uploads_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let (root, volume) = (directory.path().join("store"), directory.path().join("volume"));
         let options = [("root", root.to_str().unwrap()), ("create", "true")];
@@ -490,12 +490,12 @@ mod tests {
         std::fs::rename(&root, &volume).unwrap();
         let restarted = open();
         for store in [&running, &restarted] {
-            store.expect_objects(true);
+            store.expect_folders(vec!["deleted/0".into(), "key".into()]);
             assert!(upload(&**store, "bytes").await.is_err() && !root.exists());
         }
 
-        std::fs::create_dir_all(root.join("lost+found")).unwrap();
-        std::fs::write(root.join("NOT_MOUNTED"), "").unwrap();
+        std::fs::create_dir_all(root.join("backup")).unwrap();
+        std::fs::write(root.join("klamm-owner-a"), "").unwrap();
         for store in [&running, &restarted] {
             let error = upload(&**store, "bytes").await.unwrap_err();
             assert!(error.to_string().contains("mount"), "{error}");

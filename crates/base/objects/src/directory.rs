@@ -3,8 +3,9 @@
 //!
 //! A volume that is not mounted leaves a missing or empty directory, which looks like a new store.
 //! Objects written there would be hidden by the mount, and the real objects would seem lost. Such a
-//! directory is therefore refused if the caller knows of earlier uploads, or if `/etc/fstab` puts
-//! the directory on a volume that is not mounted.
+//! directory is therefore refused if it lacks the folders of the caller's earlier uploads. Before the
+//! first upload, it is refused if `/etc/fstab` puts it on a volume that is not mounted. Other content
+//! proves nothing, because a mount point may have stray files.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
@@ -40,58 +41,42 @@ pub fn create_private_directory(path: &Path) -> io::Result<()> {
 
 /// Creates the root of a store unless its volume is known to be absent. Missing parents get the
 /// usual mode, because they may later hold the directories of other users.
-pub(crate) fn create_root(root: &Path, expects_objects: bool) -> Result<(), String> {
-    check_volume(root, expects_objects)?;
+pub(crate) fn create_root(root: &Path, expected: &[String]) -> Result<(), String> {
+    check_volume(root, expected)?;
     let created = root.parent().map_or(Ok(()), fs::create_dir_all);
     let created = created.and_then(|()| create_private_directory(root));
     created.map_err(|error| format!("create {}: {error}", root.display()))
 }
 
 /// Fails if the root has disappeared, or is only the place where the volume should be mounted.
-pub(crate) fn check_root(root: &Path, expects_objects: bool) -> Result<(), String> {
-    check_volume(root, expects_objects)?;
+pub(crate) fn check_root(root: &Path, expected: &[String]) -> Result<(), String> {
+    check_volume(root, expected)?;
     root.metadata().map(drop).map_err(|error| format!("{}: {error}", root.display()))
 }
 
-fn check_volume(root: &Path, expects_objects: bool) -> Result<(), String> {
+fn check_volume(root: &Path, expected: &[String]) -> Result<(), String> {
     let shown = root.display();
-    if is_used(root).map_err(|error| format!("{shown}: {error}"))? {
-        return Ok(());
+    for name in expected.iter().map(String::as_str).chain([CONSENT_NAME]) {
+        if root.join(name).try_exists().map_err(|error| format!("{shown}: {error}"))? {
+            return Ok(());
+        }
     }
     let absent_volume = || {
         let (declared, mounted) = mount_tables()?;
         absent_volume(&resolve(root), &declared, &mounted)
     };
-    let reason = match expects_objects {
-        true => "the cluster has uploaded segments".to_owned(),
-        false => match absent_volume() {
-            Some(point) => format!("/etc/fstab expects a volume at {}", point.display()),
+    let reason = match expected {
+        [_, ..] => "lacks the segments that the cluster has uploaded".to_owned(),
+        [] => match absent_volume() {
+            Some(point) => format!("needs the volume {} from /etc/fstab", point.display()),
             None => return Ok(()),
         },
     };
     Err(format!(
-        "{shown} has no objects, but {reason}; mount the directory's volume, or create the file \
+        "{shown} {reason}; mount the directory's volume, or create the file \
          {} if you want to start with an empty store",
         root.join(CONSENT_NAME).display()
     ))
-}
-
-/// Whether the root has a folder of objects, an owner marker, or the operator's consent. Other
-/// entries do not count, because a mount point may have a placeholder file.
-fn is_used(root: &Path) -> io::Result<bool> {
-    let entries = match fs::read_dir(root) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(false),
-        entries => entries?,
-    };
-    for entry in entries {
-        let entry = entry?;
-        let name = entry.file_name().to_string_lossy().into_owned();
-        let is_ignored = name.starts_with('.') || name == "lost+found";
-        if name.contains("klamm-") || !is_ignored && entry.path().is_dir() {
-            return Ok(true);
-        }
-    }
-    Ok(false)
 }
 
 /// Returns the innermost declared mount point of `path`, unless a volume is mounted there or

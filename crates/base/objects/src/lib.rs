@@ -115,9 +115,9 @@ pub trait Store: Debug + Send + Sync {
     /// string means the root.
     fn children(&self, folder: String) -> StoreFuture<'_, BTreeSet<String>>;
 
-    /// Tells the store whether objects have been uploaded to it before. If so, a directory without
-    /// objects fails all requests, because its volume is probably not mounted.
-    fn expect_objects(&self, _is_expected: bool) {}
+    /// Names some folders to which objects have been uploaded. A directory that has none of them
+    /// fails all requests, because its volume is probably not mounted.
+    fn expect_folders(&self, _folders: Vec<String>) {}
 
     /// Returns the runtime on which callers should process transferred data, for example to verify
     /// checksums.

@@ -29,7 +29,7 @@ pub struct State {
     /// Whether the store acts as a directory whose volume is not mounted. Its requests fail once
     /// objects are expected.
     pub is_unmounted: bool,
-    /// The latest argument of [`Store::expect_objects`].
+    /// Whether the latest call of [`Store::expect_folders`] has named a folder.
     pub expects_objects: bool,
     /// The bytes that [`Store::get`] has returned.
     pub read_bytes: u64,
@@ -174,8 +174,8 @@ impl Store for MemoryStore {
         })
     }
 
-    fn expect_objects(&self, is_expected: bool) {
-        self.state().expects_objects = is_expected;
+    fn expect_folders(&self, folders: Vec<String>) {
+        self.state().expects_objects = !folders.is_empty();
     }
 }
 

@@ -257,8 +257,8 @@ impl Bucket {
         Ok(listing.keys().filter_map(|key| Some(RestoreNote::parse(key)?.1)).collect())
     }
 
-    pub(crate) fn expect_objects(&self, is_expected: bool) {
-        self.store.expect_objects(is_expected);
+    pub(crate) fn expect_folders(&self, folders: Vec<String>) {
+        self.store.expect_folders(folders);
     }
 
     pub(crate) fn create(&self, key: String) -> Box<dyn Upload> {

@@ -317,7 +317,7 @@ impl Follower<'_> {
     }
 
     fn note_progress(&self, index: i32) {
-        self.remote_log.update_expected_objects();
+        self.remote_log.update_expected_folders();
         let topic = &self.remote_log.topic;
         let has_reached = Some(&self.position(index).offset) >= self.ends.get(&index);
         let is_due = has_reached && !topic.read().is_loaded[index as usize];

@@ -122,6 +122,8 @@ async fn nothing_is_written_to_a_directory_whose_volume_is_not_mounted() {
 
     volume.usual = Fate::Succeeds;
     *store.state() = volume;
+    // The backoffs of the store and of the partition have each grown to 30 s, and can add up.
+    pass(30 * SECOND).await;
     cluster.until_local_start(10).await;
     cluster.assert_readable(0..10).await;
     cluster.stop().await;
