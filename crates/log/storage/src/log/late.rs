@@ -62,6 +62,19 @@ impl Segment {
 }
 
 impl Log {
+    /// Dates a segment that a follower has just completed by its timestamps, if the follower has
+    /// copied old records that were not late. Otherwise the segment would count as late once an
+    /// operator lowers the retention, and would outlive the leader's segment.
+    pub(super) async fn backdate_copied(&self, segment: &Segment) {
+        let (config, progress) = (self.config(), segment.progress());
+        let is_old = progress.is_late(Some(MARGIN_MS_MAX));
+        if config.keeps_late_records && is_old && !segment.is_late(&config) {
+            segment.appended_at(progress.newest_ms());
+            // Ignore errors, because a file system that refuses to set the time has not failed.
+            let _ = segment.file().set_modified_ms(progress.newest_ms()).await;
+        }
+    }
+
     /// Prepares this copy of a log for batches from the segment `original`. A late segment shares
     /// its copy with no other segment.
     pub(super) async fn separate_late(

@@ -175,8 +175,13 @@ impl Log {
             }
             (prepared.batches, rest) = rest.split_at(size_bytes);
             prepared.next.bytes = size_bytes as u64;
+            let previous = self.lock().active().clone();
             let last = self.append_prepared(&mut writer, prepared).await?;
             appended.last_offset = last.last_offset;
+            let has_rolled = self.lock().active().base_offset() != previous.base_offset();
+            if has_rolled {
+                Box::pin(self.backdate_copied(&previous)).await;
+            }
         }
         // Only a leader hides records until the flush that `flush.messages` requires, so a follower
         // exposes all appended records immediately.

@@ -106,6 +106,23 @@ fn a_rebuilt_replica_of_an_ordinary_log_expires_with_its_leader() {
 }
 
 #[test]
+fn a_rebuilt_replica_expires_with_its_leader_after_the_retention_is_lowered() {
+    let month = LogConfig { retention_ms: Some(30 * DAY_MS), ..keeping() };
+    let [mut leader, mut follower] = [(); 2].map(|()| Fixture::new(month.clone()));
+    for day in [TODAY - 25, TODAY - 15, TODAY] {
+        append_on(&mut leader, day, day);
+    }
+    let (batches, now_ms) = (leader.read_from(Offset(0), 1), TODAY * DAY_MS);
+    for batch in protocol::records::StoredBatches::new(&batches, 0) {
+        run(follower.log.append_as_follower(batch.unwrap().bytes(), LeaderEpoch(0), now_ms))
+            .unwrap();
+    }
+    (follower.config, follower.now_ms) = (keeping(), now_ms);
+    follower.restart();
+    assert_eq!(lifetimes(&follower.log), [0, 0, 7]);
+}
+
+#[test]
 fn a_move_changes_the_age_of_no_record() {
     // The second record shares no segment with the late record, and expires before it.
     let mut restored = Fixture::new(LogConfig { segment_ms: i64::MAX, ..keeping() });
