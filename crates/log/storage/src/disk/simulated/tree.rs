@@ -155,20 +155,17 @@ impl Tree {
     pub(super) fn sync_directory(&mut self, path: &Path) -> Result<(), DiskErrorKind> {
         let synced = self.find(path)?;
         self.directory(synced)?;
-        let mut durable = Vec::new();
-        let mut left = Vec::new();
         let mut built_on = BTreeSet::new();
-        for change in std::mem::take(&mut self.unsynced).into_iter().rev() {
+        self.unsynced.reverse();
+        let durable = Vec::from_iter(self.unsynced.extract_if(.., |change| {
             let is_durable =
                 change.slots().any(|slot| slot.directory == synced || built_on.contains(slot));
             if is_durable {
                 built_on.extend(change.slots().cloned());
-                durable.push(change);
-            } else {
-                left.push(change);
             }
-        }
-        self.unsynced = left.into_iter().rev().collect();
+            is_durable
+        }));
+        self.unsynced.reverse();
         for change in durable.into_iter().rev() {
             self.make_durable(&change);
         }
