@@ -224,9 +224,10 @@ fn findings_of(groups: BTreeMap<String, Endangered>) -> Vec<Finding> {
             some_names(&partitions),
             partitions[0]
         );
+        // Any finite `retention.ms` of the topic would end the protection of late records.
         let next_step = format!(
-            "Raise {} of the topic with `klamm topics set` until the group has caught up. `klamm \
-             groups describe` shows the group's lag and members.",
+            "Set {}=forever on the topic with `klamm topics set`, and restore the previous setting \
+             once the group has caught up. `klamm groups describe` shows its lag and members.",
             danger.key()
         );
         finding(health_checks::UNREAD_RECORDS_EXPIRING, message, &next_step, partitions)
