@@ -43,9 +43,12 @@ impl BrokerConfig {
         let directory = if needs_none { &node.metadata_log_dir } else { directory };
         if !has_data(temporary) {
             let name = directory.to_string_lossy().into_owned();
+            let is_doubtful = !needs_none && directory.is_relative() && !has_data(directory);
             let mut settings = self.settings;
             settings.replace("log.dirs", &name);
-            return Ok((Self::from_settings(settings)?, None));
+            let warning =
+                is_doubtful.then_some(ConfigWarning::EmptyDefaultDirectory { path: name });
+            return Ok((Self::from_settings(settings)?, warning));
         }
         let path = temporary.display().to_string();
         if node.metadata_log_dir != directory && has_data(directory) {
@@ -96,9 +99,9 @@ mod tests {
 
     #[test]
     fn new_data_stays_out_of_tmp_unless_a_key_puts_it_there() {
-        check("", &[], (DATA_DIRECTORY, DATA_DIRECTORY, false));
+        check("", &[], (DATA_DIRECTORY, DATA_DIRECTORY, true));
         check("", &[DATA_DIRECTORY], (DATA_DIRECTORY, DATA_DIRECTORY, false));
-        check("metadata.log.dir=/m", &[], (DATA_DIRECTORY, "/m", false));
+        check("metadata.log.dir=/m", &[], (DATA_DIRECTORY, "/m", true));
         check("log.dir=/tmp/kafka-logs", &[DATA_DIRECTORY], (TEMPORARY, TEMPORARY, false));
         check("log.dirs=/a", &[TEMPORARY], ("/a", "/a", false));
     }

@@ -110,6 +110,13 @@ pub enum ConfigWarning {
          node, move that directory elsewhere, and set log.dirs"
     )]
     TemporaryDirectory { path: String },
+    /// The node uses its default directory, and that directory has no data yet.
+    #[error(
+        "log.dirs is not set, so the node uses {path} in its working directory, which has no data; \
+         if the node has run in another working directory, do not format this one, but set \
+         log.dirs to the {path} there"
+    )]
+    EmptyDefaultDirectory { path: String },
     /// An environment variable that counts more than the configuration file.
     #[error("environment variable {variable} overrides {setting}")]
     FileOverridden {

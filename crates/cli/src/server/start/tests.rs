@@ -211,7 +211,10 @@ fn a_mounted_file_is_read_if_no_file_is_named_and_hides_no_data() {
     let earlier = file.with_extension("data");
     fs::create_dir(&earlier).unwrap();
     fs::write(earlier.join("meta.properties"), "").unwrap();
-    let beside_data = Invocation { data_directory: &earlier, ..invocation }.load_config();
+    let invocation = Invocation { data_directory: &earlier, ..invocation };
+    assert_eq!(invocation.load_config().unwrap().node.log_dirs, [earlier.as_path()]);
+    fs::write(&file, fs::read_to_string(&file).unwrap() + "\nlog.dirs=/elsewhere").unwrap();
+    let beside_data = invocation.load_config();
     assert_eq!((node.id.0, node.roles.controller), (7, false));
     assert!(beside_data.unwrap_err().to_string().contains("has the data of a node"));
 }
