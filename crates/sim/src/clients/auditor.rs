@@ -135,7 +135,8 @@ impl Auditor {
                 }
             }
         }
-        seen.retain(|record| record.offset < log_end);
+        // A coordinator may have committed a marker during the audit, which then was read too.
+        let log_end = log_end.max(next);
         let mut checker = self.parts.checker.lock();
         checker.audited(id, disk, (log_start, log_end), &seen);
         true
