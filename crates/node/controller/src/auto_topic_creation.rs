@@ -172,6 +172,13 @@ impl AutoTopicCreation {
         message.or_else(|| error_code.message().map(str::to_owned))
     }
 
+    /// Returns whether the controller delays the creation of the topic until more brokers have
+    /// joined.
+    pub fn is_waiting_for_brokers(&self, name: &str) -> bool {
+        let refusals = lock(&self.refusals.0);
+        refusals.get(name).is_some_and(|it| it.message.as_deref() == Some(WAITING_FOR_BROKERS))
+    }
+
     /// Starts creating topics in the background. Invalid names, declared names, and topics that are
     /// already being created, are skipped. The request is sent on behalf of the client in
     /// `context`, or on behalf of the broker if `context` is `None`.

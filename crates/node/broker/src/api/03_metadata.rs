@@ -11,7 +11,9 @@
 //!   REPLICA_NOT_AVAILABLE. Versions up to 5 do not support LISTENER_NOT_FOUND, and get
 //!   LEADER_NOT_AVAILABLE instead.
 //! - A missing topic is created if both the request and `auto.create.topics.enable` allow it. The
-//!   topic gets UNKNOWN_TOPIC_OR_PARTITION until it exists.
+//!   topic gets UNKNOWN_TOPIC_OR_PARTITION until it exists. A topic that waits for further brokers
+//!   gets LEADER_NOT_AVAILABLE instead, because librdkafka drops the records of a topic that stays
+//!   unknown for 30 s.
 //! - If this broker is cut off from the cluster and has therefore told a producer to find another
 //!   leader, it omits itself from that producer's metadata until the controller responds again. The
 //!   broker omits itself for all clients while its metadata still shows a leadership that it has
@@ -218,6 +220,9 @@ fn create_unknown(broker: &Broker, call: &Call, topics: &mut [MetadataResponseTo
         match may_create {
             true => names.push(name.to_owned()),
             false => topic.error_code = ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+        }
+        if may_create && broker.topic_creation.is_waiting_for_brokers(name) {
+            topic.error_code = ErrorCode::LEADER_NOT_AVAILABLE;
         }
     }
     let names = names.iter().map(String::as_str);

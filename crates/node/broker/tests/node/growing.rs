@@ -12,11 +12,12 @@ use metadata::topic_names::CONSUMER_OFFSETS;
 use protocol::Uuid;
 use protocol::generated::add_raft_voter_request::Listener;
 use protocol::generated::create_topics_request::CreatableTopic;
+use protocol::generated::metadata_request::MetadataRequestTopic;
 use protocol::generated::offset_fetch_request::OffsetFetchRequestTopic;
 use protocol::generated::update_features_request::FeatureUpdateKey;
 use protocol::generated::{
-    AddRaftVoterRequest, CreateTopicsRequest, FindCoordinatorRequest, OffsetFetchRequest,
-    UpdateFeaturesRequest,
+    AddRaftVoterRequest, CreateTopicsRequest, FindCoordinatorRequest, MetadataRequest,
+    OffsetFetchRequest, UpdateFeaturesRequest,
 };
 use protocol::ids::Offset;
 use quorum::InitialVoters;
@@ -239,6 +240,14 @@ async fn a_request_to_a_new_cluster_waits_for_the_third_broker() {
     let client = machines.connect(1).await;
     let impatient = create_replicated(&client, "t", 1, -1).await;
     assert_eq!(impatient, ErrorCode::THROTTLING_QUOTA_EXCEEDED);
+    let name = Some("automatic".into());
+    let topics = Some(vec![MetadataRequestTopic { name, ..Default::default() }]);
+    let request = MetadataRequest { topics, allow_auto_topic_creation: true, ..Default::default() };
+    for expected in [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::LEADER_NOT_AVAILABLE] {
+        let response = client.send(12, &request, SECOND).await.unwrap();
+        assert_eq!(response.decode().unwrap().topics[0].error_code, expected);
+        pass(SECOND).await;
+    }
 
     let topics = vec![CreatableTopic { replication_factor: -1, ..topic("t", 1) }, topic("own", 1)];
     let request = CreateTopicsRequest { topics, timeout_ms: 60_000, validate_only: false };
