@@ -173,7 +173,9 @@ fn answers(root: &Path, client: &Client, server: Server, security: Security) -> 
         Security::Secured => format!("secured-{beside}"),
     };
     let scratch = scratch(root, &format!("client-{}-{beside}", client.name))?;
-    let further = &(kafka_defaults(root)? + if client.is_old { FOR_OLD } else { "" });
+    // The recordings show that the node's file does not set the minimum ISR.
+    let defaults = kafka_defaults(root)?.replace("min.insync.replicas=1\n", "");
+    let further = &(defaults + if client.is_old { FOR_OLD } else { "" });
     let node = match security {
         Security::Plaintext => Node::start_with(root, server, &scratch, further)?,
         Security::Secured => secured::start(root, server, &scratch, further)?,

@@ -3,9 +3,9 @@
 //!
 //! A volume that is not mounted leaves a missing or empty directory, which looks like a new store.
 //! Objects written there would be hidden by the mount, and the real objects would seem lost. Such a
-//! directory is therefore refused if it lacks the folders of the caller's earlier uploads. Before the
-//! first upload, it is refused if `/etc/fstab` puts it on a volume that is not mounted. Other content
-//! proves nothing, because a mount point may have stray files.
+//! directory is therefore refused if it lacks the folders of the caller's earlier uploads. Before
+//! the first upload, it is refused if `/etc/fstab` puts it on a volume that is not mounted. Other
+//! content proves nothing, because a mount point may have stray files.
 
 use std::fs::{self, DirBuilder, File};
 use std::io::{self, ErrorKind};
