@@ -53,6 +53,7 @@ pub(crate) struct ReplicaState {
 }
 
 #[derive(Debug)]
+#[allow(clippy::large_enum_variant, reason = "each partition has one, and any may become leader")]
 enum Role {
     Leader(Leader),
     Follower(Follower),
