@@ -63,7 +63,13 @@ impl Checker {
     /// An answer named the record at an offset.
     pub(super) fn agree(&mut self, id: PartitionId, offset: i64, told: Known) {
         let partition = self.partitions.entry(id).or_default();
+        let is_unsynced = partition.unsynced_from.is_some_and(|from| offset >= from);
         let known = partition.known.entry(offset).or_insert(told);
+        // A power loss may remove records that were acknowledged with `acks=1`, and a coordinator
+        // may append a marker in their place before the audit has seen that they are gone.
+        if is_unsynced && !known.is_committed && !matches!(told.content, Content::Value(_)) {
+            *known = told;
+        }
         known.acked |= told.acked;
         known.is_committed |= told.is_committed;
         let (before, content) = (known.content, told.content);

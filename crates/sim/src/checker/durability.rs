@@ -84,6 +84,14 @@ impl Checker {
         }
     }
 
+    /// A partition is about to be read as a whole after the start that followed the end of a life.
+    pub(crate) fn audit_begins(&mut self, id: PartitionId, disk: Option<&DiskAtEnd>) {
+        let is_flushed = self.topics.is_flushed_at_once(id.0, self.syncs_sole_copy);
+        let disk = disk.filter(|disk| disk.end == End::PowerLoss && !is_flushed);
+        let unsynced_from = disk.map(|disk| disk.durable_end(&self.name_of(id), id.0));
+        self.partitions.entry(id).or_default().unsynced_from = unsynced_from;
+    }
+
     /// A partition was read as a whole after the start that followed the end of a life.
     pub(crate) fn audited(
         &mut self,
@@ -112,6 +120,7 @@ impl Checker {
         };
         let partition = self.partitions.entry(id).or_default();
         partition.log_start = log_start.max(partition.log_start);
+        partition.unsynced_from = None;
         let lost = partition.known.split_off(&log_end);
         if let Some(durable_end) = durable_end {
             let syncs_sole_copy = self.syncs_sole_copy;

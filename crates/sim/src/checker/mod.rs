@@ -89,6 +89,8 @@ pub(crate) struct Checker {
 /// The observed state of a partition.
 #[derive(Debug, Default)]
 struct Partition {
+    /// During an audit after a power loss, the offset from which uncommitted records may be gone.
+    unsynced_from: Option<i64>,
     /// The record at each offset, from answers that are still valid.
     known: BTreeMap<i64, Known>,
     log_start: i64,

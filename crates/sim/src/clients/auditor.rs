@@ -107,6 +107,7 @@ impl Auditor {
         id: PartitionId,
         disk: Option<&DiskAtEnd>,
     ) -> bool {
+        self.parts.checker.lock().audit_begins(id, disk);
         let Some(mut log_start) = self.offset(name, id, EARLIEST).await else {
             return false;
         };
