@@ -264,6 +264,8 @@ async fn an_urgent_change_does_not_wait_for_a_short_queue_on_a_slow_disk() {
         }
     };
     tokio::select! {
+        // In a random order, time could pass after the change has completed.
+        biased;
         _ = node.apply(&some) => {}
         () = pass_time => {}
     }
