@@ -1,4 +1,4 @@
-//! Finds the topics that one broker's disk can take with it, although the cluster has more brokers.
+//! Finds the topics that have one replica, although the cluster has more brokers.
 
 use protocol::Collect;
 use protocol::health_checks::{SINGLE_REPLICA_TOPICS, Severity};
