@@ -4,7 +4,8 @@
 //! three methods in order:
 //! 1. If the batch's checksum matches for a different length, the batch ends after that length.
 //! 2. If the length field points at a valid batch or at the end of the scan, the length is trusted.
-//! 3. Otherwise the scan searches byte by byte for a batch that matches its checksum.
+//! 3. Otherwise the scan searches byte by byte for a batch that matches its checksum. A value in the
+//!    damaged batch may contain such batches too, so the search compares the nearby candidates.
 //!
 //! This module does not detect damage in the records of a batch whose header is intact. A scan over
 //! headers returns such a batch like any other.
@@ -120,8 +121,48 @@ impl Scan {
             self.position = end;
             return Ok(());
         }
-        let mut position = damaged + 1;
-        while position < self.end {
+        let first = self.search(damaged + 1, self.end).await?;
+        self.position = self.lowest_candidate(first).await?;
+        Ok(())
+    }
+
+    /// Returns the position of the batch that really follows the damage, given the `first` intact
+    /// batch after it, which may be part of a record's value. The real batches come after all such
+    /// values and continue the log's offsets, so the last nearby batch with the lowest offset wins.
+    async fn lowest_candidate(&mut self, first: u64) -> Result<u64, DiskError> {
+        // Without this shortcut, each of many holes in a file would read the same bytes again.
+        if self.end.min(first + CHECKSUMMED_BYTES_MAX / 2) <= self.ascending_end {
+            return Ok(first);
+        }
+        let limit = self.end.min(first + CHECKSUMMED_BYTES_MAX);
+        let (mut position, mut lowest) = (first, (Offset(i64::MAX), first));
+        let (mut next_offset, mut is_ascending) = (self.next_offset, true);
+        while position < limit {
+            let batch = match self.batch_at(position).await {
+                Ok(batch) => batch,
+                Err(ScanError::Corrupt { .. }) => {
+                    position = self.search(position + 1, limit).await.unwrap_or(limit);
+                    continue;
+                }
+                // The bad sector may be in a batch that the caller does not need.
+                Err(ScanError::Disk(_)) => break,
+            };
+            if batch.base_offset() <= lowest.0 && self.check(&batch).await?.is_ok() {
+                lowest = (batch.base_offset(), position);
+            }
+            is_ascending &= next_offset <= batch.base_offset();
+            (position, next_offset) = (batch.end(), batch.next_offset());
+        }
+        if is_ascending {
+            self.ascending_end = limit;
+        }
+        Ok(lowest.1)
+    }
+
+    /// Returns the position of the first intact batch from `position` on. If there is none before
+    /// `limit`, may return any position from `limit` to the end of the scan.
+    async fn search(&mut self, mut position: u64, limit: u64) -> Result<u64, DiskError> {
+        while position < limit {
             let size = SEARCHED_BYTES.min((self.end - position) as usize);
             let (next_offset, base_offset) = (self.next_offset, self.base_offset);
             let bytes = self.read(position, size).await?;
@@ -151,8 +192,7 @@ impl Scan {
                 None => position += (SEARCHED_BYTES - BatchHeader::SIZE) as u64,
             }
         }
-        self.position = position;
-        Ok(())
+        Ok(position)
     }
 
     /// Returns whether the file ends in the middle of the batch at `position` (a torn write). If

@@ -155,6 +155,9 @@ pub(crate) struct Scan {
     /// The file position up to which the scan has already searched, without success, for the true
     /// end of a damaged batch.
     pub(super) searched_end: u64,
+    /// The file position up to which the intact batches after damage are known to have ascending
+    /// offsets.
+    pub(super) ascending_end: u64,
     buffer: Vec<u8>,
     buffer_position: u64,
     chunk_bytes: usize,
@@ -180,6 +183,7 @@ impl Scan {
             sought: None,
             end_offset: None,
             searched_end: 0,
+            ascending_end: 0,
             buffer: Vec::new(),
             buffer_position: range.start,
             chunk_bytes,

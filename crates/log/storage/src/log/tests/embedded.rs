@@ -68,6 +68,14 @@ fn a_length_that_has_shrunk_uncovers_no_batch_in_a_value() {
 }
 
 #[test]
+fn a_lost_header_uncovers_no_batch_in_a_value() {
+    let apart = [embedded(&[1000]), vec![1; 9], embedded(&[1001, 1002])].concat();
+    for value in [embedded(&[1000, 1001]), embedded(&[2]), embedded(&[3]), apart] {
+        check(&value, 4, |bytes| bytes[..BatchHeader::SIZE].fill(0), "a lost header");
+    }
+}
+
+#[test]
 fn scrubbing_sees_through_a_length_that_ends_at_a_batch_with_the_next_offset() {
     let value = embedded(&[2]);
     let mut fixture = damaged(&value, 4, |_| {});
