@@ -26,15 +26,15 @@
 //!   absence. Discarding requires a response from the current leader that has no divergence and a
 //!   higher high watermark, and the replica must be in neither the ISR nor the ELR (the eligible
 //!   leader replicas).
-//! - A full copy of the log restarts only if it stalls, and not because it is slow. Like a
-//!   consumer, a full copy can miss a tombstone if the copy takes longer than tombstones are
-//!   retained.
+//! - A full copy of the log does not restart because it is slow, since its leader keeps the
+//!   tombstones and markers that the copy still needs. The copy restarts if it stalls, or if the
+//!   leader epoch changes after so long that the next leader may have removed some of them.
 //!
 //! A restart forgets the follower's lag, and forgets that a full copy was in progress. Idle time
 //! before an absence counts as part of the absence, because fetch sessions omit idle partitions
 //! from responses.
 
-use protocol::ids::Offset;
+use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::StoredBatches;
 use protocol::time::Now;
 
@@ -65,8 +65,8 @@ enum Progress {
         goal: Option<(Offset, Now)>,
     },
     /// The follower started with an empty log and has not caught up yet. `advanced_at` is the last
-    /// time at which the copy made progress.
-    Copying { advanced_at: Now },
+    /// time at which the copy made progress, and `epoch` is the leader epoch of the last response.
+    Copying { begun_at: Now, advanced_at: Now, epoch: LeaderEpoch },
 }
 
 /// A fetch response for one partition, with the properties of the local log that decide whether the
@@ -114,6 +114,9 @@ impl LastCaughtUp {
             return effects;
         }
         self.0.complete_from_log(context, fetched);
+        if let Some(retention_ms) = fetched.delete_retention_ms {
+            self.0.on_leader_epoch(response.fetch.current_leader_epoch, retention_ms, context.now);
+        }
         let is_overdue = |retention_ms| self.0.is_longer_than(retention_ms, context.now);
         let may_lack_deletions = fetched.delete_retention_ms.is_some_and(is_overdue)
             && effects.contains(&Effect::AppendFetched)
@@ -168,10 +171,24 @@ impl Progress {
     /// the time is unknown, the time of the last append is used.
     fn complete_from_log(&mut self, context: &Context<'_>, fetched: &FetchedRecords<'_>) {
         if context.log.log_end_offset() == context.log.log_start_offset() {
-            *self = Self::Copying { advanced_at: fetched.sent_at };
+            let (begun_at, epoch) = (fetched.sent_at, fetched.response.fetch.current_leader_epoch);
+            *self = Self::Copying { begun_at, advanced_at: begun_at, epoch };
         } else if *self == Self::Unknown {
             let complete_at = Now { wall_ms: fetched.appended_ms, ..context.now };
             *self = Self::Since { complete_at, goal: None };
+        }
+    }
+
+    /// Records the leader epoch of a response. Only the previous leader has kept tombstones for a full
+    /// copy, so in a new epoch, an old copy counts as an absence since its beginning.
+    fn on_leader_epoch(&mut self, current: LeaderEpoch, retention_ms: i64, now: Now) {
+        if let Self::Copying { begun_at, epoch, .. } = self
+            && std::mem::replace(epoch, current) != current
+        {
+            let absence = Self::Since { complete_at: *begun_at, goal: None };
+            if absence.is_longer_than(retention_ms.max(STALL_MS_MAX.cast_signed()), now) {
+                *self = absence;
+            }
         }
     }
 
@@ -181,7 +198,7 @@ impl Progress {
         match self {
             _ if end >= high_watermark => *self = Self::Since { complete_at: sent_at, goal: None },
             Self::Unknown => {}
-            Self::Copying { advanced_at } => *advanced_at = sent_at,
+            Self::Copying { advanced_at, .. } => *advanced_at = sent_at,
             Self::Since { complete_at, goal } => {
                 if let Some((_, reached_at)) = goal.take_if(|(offset, _)| end >= *offset) {
                     *complete_at = reached_at;
@@ -209,7 +226,7 @@ impl Progress {
         let (then, limit_ms) = match *self {
             Self::Unknown => return false,
             Self::Since { complete_at, .. } => (complete_at, retention_ms),
-            Self::Copying { advanced_at } => (advanced_at, retention_ms.max(STALL_MS_MAX)),
+            Self::Copying { advanced_at, .. } => (advanced_at, retention_ms.max(STALL_MS_MAX)),
         };
         let monotonic_ms = now.monotonic_ms.saturating_sub(then.monotonic_ms);
         monotonic_ms.max(now.wall_ms.abs_diff(then.wall_ms)) >= limit_ms
@@ -262,6 +279,9 @@ mod tests {
 
     const DAY_MS: i64 = 86_400_000;
 
+    const COPYING: Progress =
+        Progress::Copying { begun_at: hour(0), advanced_at: hour(0), epoch: LeaderEpoch(0) };
+
     const fn hour(count: i64) -> Now {
         Now { monotonic_ms: count.unsigned_abs() * 3_600_000, wall_ms: count * 3_600_000 }
     }
@@ -285,10 +305,23 @@ mod tests {
 
     #[test]
     fn a_copy_from_the_beginning_starts_over_only_if_it_stands_still() {
-        let absence = Progress::Copying { advanced_at: hour(0) };
+        let absence = COPYING;
         assert_eq!(overdue_at(absence, 1), None);
         assert!(absence.is_longer_than(DAY_MS, hour(24)));
         assert!(!absence.is_longer_than(0, Now { monotonic_ms: 60_000, wall_ms: 60_000 }));
+    }
+
+    #[test]
+    fn a_copy_that_has_outlasted_the_tombstones_starts_over_under_another_leader() {
+        for (changed_at, must_restart) in [(23, false), (25, true)] {
+            let mut absence = COPYING;
+            for count in 1..=30 {
+                let epoch = LeaderEpoch(i32::from(count >= changed_at));
+                absence.on_leader_epoch(epoch, DAY_MS, hour(count));
+                absence.on_appended(Offset(count), Offset(1000), hour(count));
+            }
+            assert_eq!(absence.is_longer_than(DAY_MS, hour(30)), must_restart);
+        }
     }
 
     #[test]

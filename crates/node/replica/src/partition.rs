@@ -568,6 +568,15 @@ impl Partition {
         Ok(self.leader()?.low_watermark(context))
     }
 
+    /// Returns the offset from which this leader must keep expired tombstones and transaction markers
+    /// for its followers. A follower that has been silent for `delete_retention_ms` does not count,
+    /// because it copies the log again. Returns `None` if no follower counts.
+    pub fn copied_to(&self, context: &Context<'_>, delete_retention_ms: u64) -> Option<Offset> {
+        self.leader()
+            .ok()?
+            .lowest_end_since(context.now.monotonic_ms.saturating_sub(delete_retention_ms))
+    }
+
     /// Returns the next fetch to send to the leader. Returns `None` if this broker does not follow
     /// a leader, or if another step, such as an append, a truncation or an fsync, must finish
     /// first.

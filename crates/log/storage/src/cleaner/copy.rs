@@ -310,6 +310,7 @@ impl Cleaning<'_> {
             now_ms: self.now_ms,
             delete_retention_ms: self.view.config.delete_retention_ms,
             keeps_tombstones: self.is_behind_damage,
+            copied_to: self.range.copied_to,
         };
         let segments = self.view.segments.clone();
         for index in group {

@@ -13,6 +13,7 @@
 //!   its transaction remains.
 //! - No tombstone expires after a segment that the cleaner skipped, because the skipped segment may
 //!   contain a record that the tombstone deletes.
+//! - No tombstone or marker expires before a follower that is copying the log has it.
 //! - The batch with the last sequence number of an active producer is retained, even if it becomes
 //!   empty. The last batch of the cleanable range is also retained, to preserve the last offset.
 
@@ -74,6 +75,8 @@ pub(super) struct Rules<'a> {
     /// delete horizon, because the skipped segment may contain the records that they delete. A
     /// later record with the same key still replaces a tombstone.
     pub(super) keeps_tombstones: bool,
+    /// The offset from which a follower still needs the tombstones and markers.
+    pub(super) copied_to: Option<Offset>,
 }
 
 /// The decompressor and compressor, which are reused for all batches.
@@ -132,8 +135,9 @@ pub(super) fn judge(
     } else {
         tracker.on_records(header)
     };
-    let drops_all =
-        is_over && (!is_control || horizon_ms.is_some_and(|horizon| horizon <= rules.now_ms));
+    let has_expired = horizon_ms.is_some_and(|horizon| horizon <= rules.now_ms)
+        && rules.copied_to.is_none_or(|end| header.next_offset() <= end.0);
+    let drops_all = is_over && (!is_control || has_expired);
     let is_needed = rules.needs(header);
     if drops_all {
         return Ok(match is_needed {
@@ -142,7 +146,7 @@ pub(super) fn judge(
         });
     }
     mutant!(markers_replace_each_other: is_control = false);
-    let survives = |record: &RecordView<'_>| is_control || rules.survives(horizon_ms, record);
+    let survives = |record: &RecordView<'_>| is_control || rules.survives(has_expired, record);
     let mut survivors = Survivors { count: 0, is_all: true, has_tombstone: false };
     for record in batch.records(&mut codecs.decompressor, INFLATED_BYTES_MAX)? {
         let record = record?;
@@ -196,9 +200,9 @@ impl Rules<'_> {
         is_last || header.next_offset() == self.end.0
     }
 
-    /// Returns true if compaction retains this data record. `horizon_ms` is the delete horizon of
-    /// the record's batch, the time from which tombstones may be removed.
-    fn survives(&self, horizon_ms: Option<i64>, record: &RecordView<'_>) -> bool {
+    /// Returns true if compaction retains this data record. `has_expired` says whether the
+    /// tombstones of the record's batch may be removed.
+    fn survives(&self, has_expired: bool, record: &RecordView<'_>) -> bool {
         if record.offset > self.map.latest_offset().0 {
             return true;
         }
@@ -209,9 +213,7 @@ impl Rules<'_> {
         if later.is_some_and(|later| later.0 > record.offset) {
             return false;
         }
-        record.value.is_some()
-            || self.keeps_tombstones
-            || horizon_ms.is_none_or(|horizon| self.now_ms < horizon)
+        record.value.is_some() || self.keeps_tombstones || !has_expired
     }
 }
 

@@ -98,10 +98,12 @@ impl LogCleaner {
     /// worker is cleaning. Skips a log that is in an offline or hung directory, is being moved, or
     /// has missing segments that await repair. A log whose last cleaning ran out of disk space is
     /// skipped until the free space has grown by over a quarter or an hour has passed.
+    /// `copied_to` returns a log's [`CleaningRange::copied_to`].
     pub async fn clean_dirtiest(
         &self,
         settings: CleanerSettings,
         high_watermarks: HighWatermarks<'_>,
+        copied_to: &(dyn Fn(&PartitionLog) -> Option<Offset> + Sync),
         pace: &dyn Pace,
         now_ms: i64,
     ) -> Round {
@@ -110,6 +112,7 @@ impl LogCleaner {
         else {
             return round;
         };
+        let range = CleaningRange { copied_to: copied_to(&claim.partition), ..range };
         let log = claim.partition.log();
         let name = claim.partition.topic_partition().clone();
         let cleaned = async {

@@ -42,6 +42,9 @@ pub struct CleaningRange {
     pub clean_bytes: u64,
     /// The total size of the segments that contain uncompacted records and may be cleaned.
     pub cleanable_bytes: u64,
+    /// The log end of the slowest follower that is fetching this log. Tombstones and transaction
+    /// markers from this offset on do not expire.
+    pub copied_to: Option<Offset>,
 }
 
 impl LogSummary {
@@ -72,6 +75,7 @@ impl LogSummary {
             first_uncleanable,
             clean_bytes: bytes(&self.segments[..clean_count]),
             cleanable_bytes: bytes(&self.segments[first..end]),
+            copied_to: None,
         }
     }
 

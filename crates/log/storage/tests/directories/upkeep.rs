@@ -351,7 +351,7 @@ fn a_log_is_not_cleaned_above_the_recovery_point_on_disk() {
         let cleaner = LogCleaner::new(Arc::new(node.logs), [0; 16]);
         let file = "recovery-point-offset-checkpoint.tmp";
         simulated.order_fault(Fault::new(Operation::Open, file, DiskErrorKind::NoSpace));
-        let round = cleaner.clean_dirtiest(CLEANER, &at_end, &Unhurried, NOW_MS).await;
+        let round = cleaner.clean_dirtiest(CLEANER, &at_end, &|_| None, &Unhurried, NOW_MS).await;
         assert_eq!((round.cleaned.is_some(), round.failures.len()), (false, 1));
     });
 }
@@ -377,7 +377,8 @@ fn a_log_that_the_disk_has_no_room_to_clean_keeps_no_other_from_being_cleaned() 
         let Node { logs, .. } = node;
         let cleaner = LogCleaner::new(Arc::new(logs), [0; 16]);
         let clean = async || {
-            let round = cleaner.clean_dirtiest(CLEANER, &at_end, &Unhurried, NOW_MS).await;
+            let round =
+                cleaner.clean_dirtiest(CLEANER, &at_end, &|_| None, &Unhurried, NOW_MS).await;
             let failures = round.failures.len();
             (round.cleaned.map(|cleaned| cleaned.topic_partition.to_string()), failures)
         };

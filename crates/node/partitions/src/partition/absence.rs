@@ -1,6 +1,7 @@
 //! Passes fetch responses through a follower's [`replica::LastCaughtUp`], which decides when the
 //! follower must discard a compacted log and replicate it again, for example after a long absence.
 
+use protocol::ids::Offset;
 use protocol::time::Now;
 use replica::{Context, Effect, FetchedRecords, LeaderAnswer};
 use tracing::info;
@@ -10,6 +11,12 @@ use super::local_partition::State;
 use super::log_effects::LogEffect;
 
 impl LocalPartition {
+    /// Returns the offset from which a follower still needs this leader's tombstones and markers.
+    pub(crate) fn copied_to(&self) -> Option<Offset> {
+        let retention_ms = u64::try_from(self.log().config().delete_retention_ms).unwrap_or(0);
+        self.with_core(|state, context| state.core.copied_to(context, retention_ms))
+    }
+
     /// Passes the leader's response to the state machine, and returns the effects to apply to the
     /// log. `sent_at` is the time at which the fetch was sent.
     pub(super) fn handle_fetch_response(

@@ -214,7 +214,11 @@ impl Worker {
         let begun = clock.now();
         let cleaner = &partitions.compaction.cleaner;
         let settings = of_one_worker(settings);
-        let round = cleaner.clean_dirtiest(settings, &high_watermarks, self, begun.wall_ms).await;
+        let copied_to =
+            |log: &PartitionLog| partitions.online(log.topic_id_partition()?)?.copied_to();
+        let round = cleaner
+            .clean_dirtiest(settings, &high_watermarks, &copied_to, self, begun.wall_ms)
+            .await;
         for (topic_partition, error) in &round.failures {
             (self.report)(topic_partition, error);
             if let Some(place) = error.damaged_place() {

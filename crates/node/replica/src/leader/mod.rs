@@ -314,6 +314,13 @@ impl Leader {
         low
     }
 
+    /// Returns the lowest log end among the followers that have fetched in this leader epoch
+    /// and since `then_ms`.
+    pub(crate) fn lowest_end_since(&self, then_ms: u64) -> Option<Offset> {
+        let recent = self.followers.values().filter(|it| it.has_fetched_since(then_ms));
+        recent.filter_map(|follower| follower.log_end_offset).min()
+    }
+
     /// Returns the time at which [`Leader::on_deadline`] must be called next.
     pub(crate) fn next_deadline_ms(&self, context: &Context<'_>) -> Option<u64> {
         let now_ms = context.now.monotonic_ms;

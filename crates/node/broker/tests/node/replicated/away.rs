@@ -230,6 +230,65 @@ async fn a_deleted_key_does_not_come_back_with_a_log_that_was_last_written_days_
     cluster.stop().await;
 }
 
+/// Returns a cluster, and a broker that copies its partition slowly. That broker has the value of the
+/// key `secret`, but not yet its tombstone, which has expired.
+async fn with_slow_copy() -> (Cluster, Node) {
+    let (cluster, id) = without_one(CLEANING, 0).await;
+    for (name, value) in [
+        ("cleanup.policy", "compact"),
+        ("internal.segment.bytes", "15000"),
+        ("delete.retention.ms", "0"),
+        ("follower.replication.throttled.replicas", &format!("0:{id}")),
+    ] {
+        configure(&cluster, ConfigResource::topic("t"), name, Some(value)).await;
+    }
+    let rate = "follower.replication.throttled.rate";
+    configure(&cluster, ConfigResource::broker(id), rate, Some("3000")).await;
+    let leader = &cluster.brokers[cluster.leader()];
+    append_keyed(leader, "secret", "1").await;
+    for key in 0..30 {
+        append_keyed(leader, &key.to_string(), &"x".repeat(10_000)).await;
+    }
+    let keys = "replica.fetch.max.bytes=11000\nlog.cleaner.min.cleanable.ratio=0";
+    let follower = cluster.machines.start(id, keys).await.unwrap();
+    let has_begun = |_: &Cluster| replica(&follower).is_some_and(|it| it.log().size_bytes() > 0);
+    cluster.until("the copy has begun", has_begun).await;
+    append_record(leader, "secret", None).await;
+    append_keyed(leader, "other", &"y".repeat(10_000)).await;
+    pass(3 * SECOND).await;
+    (cluster, follower)
+}
+
+/// Returns the number of replicas that have the key `secret` some time after the slow copy.
+async fn revived_count(delete_retention_ms: &str) -> usize {
+    let (mut cluster, follower) = with_slow_copy().await;
+    let topic = ConfigResource::topic("t");
+    configure(&cluster, topic, "delete.retention.ms", Some(delete_retention_ms)).await;
+    let begin = Instant::now();
+    while cluster.registered().1.len() < 3 {
+        append_keyed(&cluster.brokers[cluster.leader()], "other", &"y".repeat(10_000)).await;
+        pass(10 * SECOND).await;
+    }
+    assert!(begin.elapsed() > 60 * SECOND, "the copy outlasts delete.retention.ms");
+    cluster.brokers.push(follower);
+    for _ in 0..10 {
+        append_keyed(&cluster.brokers[cluster.leader()], "other", &"y".repeat(10_000)).await;
+        pass(10 * SECOND).await;
+    }
+    let mut count = 0;
+    for node in &cluster.brokers {
+        count += usize::from(has(node, "secret").await);
+    }
+    cluster.stop().await;
+    count
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_tombstone_stays_until_a_slow_copy_has_it_unless_the_topic_keeps_none() {
+    assert_eq!(revived_count("20000").await, 0);
+    assert_eq!(revived_count("0").await, 1);
+}
+
 /// Appends a record in a transaction of producer 7.
 pub(crate) async fn append_in_transaction(node: &Node, key: &str, base_sequence: i32) {
     let producer = Some(ProducerFields { id: 7, epoch: 0, base_sequence });

@@ -181,7 +181,10 @@ pub(super) async fn risks(
     }
     // Up to five copies share a broker's throttle.
     let mut copy_ms = BTreeMap::new();
-    for planned in plan.moves.iter().filter(|planned| planned.copied_bytes() > 0) {
+    let copies = plan.moves.iter().filter(|planned| planned.copied_bytes() > 0);
+    // Klamm's leaders keep the tombstones that a copy still needs.
+    let is_klamm = |broker: i32| survey.with_balancer.contains(&broker);
+    for planned in copies.filter(|planned| !planned.leader.is_some_and(is_klamm)) {
         let longest = copy_ms.entry(&*planned.topic).or_insert(0);
         *longest = (planned.size_bytes.saturating_mul(5000) / limits.rate_min).max(*longest);
     }
