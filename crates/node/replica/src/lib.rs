@@ -61,6 +61,7 @@ mod read;
 mod registration;
 mod repair;
 pub mod share;
+mod sync_load;
 mod waiters;
 
 pub use absence::{FetchedRecords, LastCaughtUp};
@@ -84,4 +85,5 @@ pub use repair::{
     AbortedRange, AuditScope, CopyRefusal, Gaps, RangeCopy, RepairAudit, StuckReads,
     UnfinishedReads,
 };
+pub use sync_load::{SyncLoad, SyncTimes};
 pub use waiters::{WaiterId, Waiting, Wake};

@@ -74,12 +74,13 @@ impl LocalPartition {
         let requests = &self.syncs.request_count;
         let error = loop {
             let activity = self.disk_activity();
-            let turn = activity.sync_turns.acquire().await;
+            let turn = activity.sync_turns.take(&self.shared).await;
             let served_count = requests.load(Ordering::Acquire);
             let is_bulk = self.syncs.unawaited_bytes.swap(0, Ordering::Relaxed) >= BULK_BYTES_MIN;
             let operation = activity.begin_operation();
             let synced = self.log().sync_records().await;
-            drop((operation, turn));
+            drop(operation);
+            turn.end();
             if let Err(error) = synced {
                 break error;
             }

@@ -218,3 +218,20 @@ async fn more_partitions_than_may_sync_at_a_time_all_get_their_turn() {
         ack.wait().await.unwrap();
     }
 }
+
+#[tokio::test(start_paused = true)]
+async fn syncs_that_are_late_for_half_a_minute_are_reported_until_the_disk_keeps_up() {
+    let (node, partition, _upkeep) = start(partition(0, &[1])).await;
+    let checks = || Vec::from_iter(node.environment.findings.current().iter().map(|it| it.check));
+    for round in 0..20 {
+        assert!(round > 14 || checks().is_empty(), "round {round}");
+        node.disk.stall_syncs();
+        send(&partition, Acks::Leader).await;
+        sleep(Duration::from_secs(2)).await;
+        node.disk.resume();
+        idle().await;
+    }
+    assert_eq!(checks(), ["slow-fsync"]);
+    sleep(Duration::from_secs(15)).await;
+    assert!(checks().is_empty());
+}

@@ -1,7 +1,7 @@
 //! Watches each log directory for a hanging (stalled) disk. The watch task reads the directory's
 //! [`DiskActivity`], runs the probe writes that a [`StallDetector`] requests, and makes the
 //! partitions reevaluate whether they may lead. When the partitions start to reject requests, the
-//! blocked clients are disconnected.
+//! blocked clients are disconnected. The task also reports a disk whose fsyncs are too slow.
 //!
 //! The `replica` crate has the rules for detecting a stall and for giving up leadership.
 //!
@@ -49,11 +49,16 @@ pub(crate) async fn watch(
     let (mut detector, mut probes) = (StallDetector::default(), Apart::default());
     let (mut finding, mut failover) = (None, JoinSet::new());
     let completed_probes = Arc::new(AtomicU64::new(0));
+    let mut slowness = None;
     loop {
-        if detector.is_idle() {
+        if detector.is_idle() && slowness.is_none() {
             activity.wait_for_operation().await;
         }
         sleep(CHECK_INTERVAL).await;
+        slowness = activity
+            .sync_turns
+            .finding(&shared, &activity.directory)
+            .map(|found| slowness.unwrap_or_else(|| environment.findings.raise(found)));
         let _ = timeout(Duration::ZERO, probes.next()).await;
         let check = DiskCheck {
             now_ms: environment.clock.now().monotonic_ms,

@@ -11,11 +11,12 @@ use super::super::DiskError;
 use super::super::caller::Caller;
 use super::device::{Device, Kind};
 
-/// Runs `work` on tokio's blocking pool once the device has a free permit. If the caller is already
-/// on a dedicated I/O thread, runs `work` inline instead. `operation` and `path` label the error
-/// that is returned if the runtime shuts down before `work` starts.
+/// Runs `work` on tokio's blocking pool once the device has a free permit of `kind`. If the caller
+/// is already on a dedicated I/O thread, runs `work` inline instead. `operation` and `path` label
+/// the error that is returned if the runtime shuts down before `work` starts.
 pub(super) async fn run<T: Send + 'static>(
     device: &Device,
+    kind: Kind,
     operation: &'static str,
     path: PathBuf,
     work: impl FnOnce() -> Result<T, DiskError> + Send + 'static,
@@ -23,7 +24,7 @@ pub(super) async fn run<T: Send + 'static>(
     if Caller::current() == Caller::Dedicated {
         return work();
     }
-    let turn = device.turn(Kind::Sync).await;
+    let turn = device.turn(kind).await;
     let in_turn = move || {
         let outcome = work();
         drop(turn);

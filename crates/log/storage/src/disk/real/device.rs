@@ -7,8 +7,9 @@
 //!
 //! Invariants:
 //! - At most [`OFF_WORKER_MAX`] operations of each [`Kind`] per device run off the workers at a
-//!   time. Further operations wait for a permit without occupying a thread. The runtime has a
-//!   limited number of blocking threads, and could not replace a worker if all of them were in use.
+//!   time, or [`FILE_SYNCS_MAX`] fsyncs of files. Further operations wait for a permit without
+//!   occupying a thread. The runtime has a limited number of blocking threads, and could not replace
+//!   a worker if all of them were in use.
 //! - On a dedicated thread, every operation runs inline. The code that spawns such threads limits
 //!   their number.
 //! - Only the operations of requests (see [`Caller`]) can mark the device as slow.
@@ -36,6 +37,10 @@ use crate::{platform, workers};
 /// The maximum number of operations per device and [`Kind`] that run off the runtime's workers at a
 /// time. More concurrency would not make the device faster.
 pub(super) const OFF_WORKER_MAX: usize = 16;
+/// The maximum number of files per device that are synced at a time. A network disk serves many
+/// fsyncs in the time of one. The partitions use at most 128 of these permits, and fewer if the
+/// device does not gain from them.
+const FILE_SYNCS_MAX: usize = 128 + OFF_WORKER_MAX;
 /// The size limit of a small read or write. A larger operation that runs inline always checks
 /// whether its thread blocked, because the extra system calls are negligible for it.
 const SMALL_BYTES_MAX: usize = 32 << 10;
@@ -51,7 +56,7 @@ pub(super) struct Device {
     pace: Pace,
     /// The instant from which the times passed to `pace` are measured.
     epoch: Instant,
-    turns: [Arc<Semaphore>; 6],
+    turns: [Arc<Semaphore>; 7],
     inline: Arc<OnceLock<InlineLimit>>,
 }
 
@@ -75,8 +80,10 @@ pub(super) enum Kind {
     /// A send from the page cache to a socket. Sends have their own limit, so that many consumers
     /// cannot use up the permits that appends need.
     Send,
-    /// An operation that always waits for the device, such as an fsync, a removal or a listing.
+    /// An operation that always waits for the device, such as a removal or a listing.
     Sync,
+    /// An fsync of a file.
+    FileSync,
     /// A query of the free space. A local file system answers this query even if its device hangs.
     Space,
     /// Any operation of background work, whatever kind it would otherwise have.
@@ -109,7 +116,10 @@ impl Device {
             writeback: Arc::default(),
             pace: Pace::new(),
             epoch: Instant::now(),
-            turns: [(); 6].map(|()| Arc::new(Semaphore::new(OFF_WORKER_MAX))),
+            turns: std::array::from_fn(|kind| {
+                let is_file_sync = kind == Kind::FileSync as usize;
+                Arc::new(Semaphore::new(if is_file_sync { FILE_SYNCS_MAX } else { OFF_WORKER_MAX }))
+            }),
         }
     }
 

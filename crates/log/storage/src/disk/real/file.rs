@@ -138,7 +138,8 @@ impl DiskFile for RealFile {
         let live = Arc::clone(&self.live);
         Box::pin(async move {
             let path = live.path();
-            blocking::run(self.live.device(), "sync", path, move || live.sync()).await
+            blocking::run(self.live.device(), Kind::FileSync, "sync", path, move || live.sync())
+                .await
         })
     }
 

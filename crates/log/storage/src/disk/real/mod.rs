@@ -217,7 +217,7 @@ impl RealDisk {
         let (files, at_work, owned) =
             (Arc::clone(&self.files), Arc::clone(&device), path.to_owned());
         let work = move || work(&files, &at_work, &owned);
-        blocking::run(&device, operation, path.to_owned(), work).await
+        blocking::run(&device, Kind::Sync, operation, path.to_owned(), work).await
     }
 }
 

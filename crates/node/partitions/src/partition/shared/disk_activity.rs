@@ -15,21 +15,15 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 use storage::directories::{LogDirectory, PartitionLog};
-use tokio::sync::Semaphore;
 
 use super::PartitionsShared;
-
-/// The maximum number of partitions per log directory that sync their records at a time. The disk
-/// runs no more fsyncs at a time either, so the other partitions would only queue there, ahead of
-/// the metadata log and of the probe that tells a busy disk from a hanging disk.
-const SYNCS_MAX: usize = 16;
+use super::sync_turns::SyncTurns;
 
 /// The operations in progress in a log directory, and whether its disk hangs.
 #[derive(Debug)]
 pub(crate) struct DiskActivity {
     pub(crate) directory: Arc<LogDirectory>,
-    /// The permits for syncing records, which the partitions get in the order of their requests.
-    pub(crate) sync_turns: Semaphore,
+    pub(crate) sync_turns: SyncTurns,
     /// The number of operations in progress in each of two alternating generations. A new
     /// generation starts only when all operations of the previous generation have completed.
     counts: Sharded<[AtomicUsize; 2]>,
@@ -48,7 +42,7 @@ impl DiskActivity {
     pub(crate) fn new(directory: &Arc<LogDirectory>) -> Self {
         Self {
             directory: Arc::clone(directory),
-            sync_turns: Semaphore::new(SYNCS_MAX),
+            sync_turns: SyncTurns::default(),
             counts: Default::default(),
             generation: AtomicUsize::new(0),
             begun: Signal::default(),

@@ -14,6 +14,7 @@ pub(crate) mod move_plan;
 pub(crate) mod moves;
 mod peers;
 pub(crate) mod suspects;
+mod sync_turns;
 
 use std::num::NonZeroUsize;
 use std::sync::atomic::{AtomicI64, Ordering};
