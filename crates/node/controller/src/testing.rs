@@ -202,6 +202,7 @@ impl ControlPlane {
                     partition_count: 1,
                     replicas: ReplicaSettings::default(),
                     unclean_recovery_timeout_ms: 300_000,
+                    awaits_sole_target: true,
                 },
                 sessions: SessionRules { timeout_ms: 9000, silence_ms_min: None },
                 idle_interval_ms: options.idle_interval_ms,

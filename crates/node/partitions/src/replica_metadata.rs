@@ -69,6 +69,7 @@ pub fn assignment_of(registration: &PartitionRegistration) -> PartitionAssignmen
         successor: preferred.filter(|id| *id != registration.leader).map(BrokerId),
         is_reassigning: !registration.adding_replicas.is_empty()
             || !registration.removing_replicas.is_empty(),
+        sole_target: registration.sole_target().map(BrokerId),
         handover_epoch: registration.history.handover_epoch.map(PartitionEpoch),
     }
 }

@@ -30,6 +30,8 @@ pub struct PartitionAssignment {
     pub successor: Option<BrokerId>,
     /// True while a reassignment adds or removes replicas.
     pub is_reassigning: bool,
+    /// The only replica that the reassignment will leave, if it leaves one.
+    pub sole_target: Option<BrokerId>,
     /// The partition epoch in which the controller last announced that it will replace the leader,
     /// if it has done so in this leader epoch.
     pub handover_epoch: Option<PartitionEpoch>,

@@ -59,11 +59,6 @@ pub trait LogView {
         None
     }
 
-    /// Returns whether a reassignment is under way that will delete all other replicas.
-    fn becomes_sole_copy(&self) -> bool {
-        false
-    }
-
     /// Returns the last stable offset for the given high watermark: the offset below which no
     /// transaction is open.
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset;

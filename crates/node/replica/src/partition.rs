@@ -587,6 +587,11 @@ impl Partition {
         }
     }
 
+    /// Returns whether this broker is a follower that must sync its log before its next fetch.
+    pub fn must_sync_before_fetch(&self, context: &Context<'_>) -> bool {
+        matches!(&self.role, Role::Follower(follower) if follower.must_sync(context))
+    }
+
     /// Returns the monotonic time at which [`Partition::on_deadline`] must be called next.
     pub fn next_deadline_ms(&self, context: &Context<'_>) -> Option<u64> {
         match &self.role {

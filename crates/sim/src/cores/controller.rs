@@ -86,6 +86,7 @@ impl ActiveController {
                 replicas: metadata::controller::ReplicaSettings { factor: Some(3), minimum: None },
                 // Every broker returns within a run.
                 unclean_recovery_timeout_ms: u64::MAX,
+                awaits_sole_target: true,
             },
             waiting: VecDeque::new(),
         }

@@ -135,6 +135,7 @@ pub(super) fn controller(
             partition_count: config.topics.partition_count,
             replicas: replicas(config),
             unclean_recovery_timeout_ms: config.replication.unclean_recovery_timeout_ms,
+            awaits_sole_target: config.replication.handover_timeout_ms > 0,
         },
         sessions: SessionRules {
             timeout_ms: config.replication.session_timeout_ms,

@@ -14,6 +14,7 @@ mod saturated_link;
 mod silent_controller;
 mod slow_follower;
 mod slow_fsync;
+mod sole_copy;
 mod stale_dns;
 mod stalled_directory;
 mod throttling;

@@ -106,6 +106,7 @@ impl Controller<'_> {
             election: elections.automatic(),
             ..elections.change(index, partition, &can_lead)
         };
+        change.awaits_sole_target &= !confirms_sole_target(partition, &change.target_isr);
         if let ([alone], Some(minimum @ 2..)) =
             (&data.new_isr_with_epochs[..], change.eligible_below())
             && alone.broker_epoch == NOBODY_FETCHES
@@ -215,6 +216,15 @@ impl Controller<'_> {
         mutant!(restarted_replicas_join_the_isr: is_same = true);
         is_active && is_same
     }
+}
+
+/// Returns whether a leader that proposes `isr` confirms that the only target of a reassignment has
+/// synced its log. The target syncs before the fetch with which it joins the ISR. If it is a member
+/// already, the leader proposes an unchanged ISR after the sync.
+fn confirms_sole_target(partition: &PartitionRegistration, isr: &[i32]) -> bool {
+    let is_member = |id: &i32| partition.isr.contains(id);
+    let is_unchanged = isr.len() == partition.isr.len() && isr.iter().all(is_member);
+    is_unchanged || partition.sole_target().is_some_and(|target| !is_member(&target))
 }
 
 /// Returns the ISR that the request proposes. Request versions up to 2 carry no broker epochs, so

@@ -192,6 +192,7 @@ impl TopicElections<'_> {
             election: Election::Online,
             lost_replica: None,
             moved_replica: None,
+            awaits_sole_target: self.controller.settings.awaits_sole_target,
             min_insync_replicas: self.min_insync_replicas,
             is_elr_enabled: self.controller.image().features().keeps_eligible_leader_replicas(),
             cluster: self.controller.image().cluster(),

@@ -129,6 +129,9 @@ pub struct ControllerSettings {
     /// The time that an unclean recovery waits for the log reports of missing brokers
     /// (`klamm.unclean.recovery.timeout.ms`).
     pub unclean_recovery_timeout_ms: u64,
+    /// Whether a reassignment to one replica waits until that replica has synced its log. It does
+    /// unless `klamm.handover.timeout.ms` is 0.
+    pub awaits_sole_target: bool,
 }
 
 /// The replicated state of the controller. The state is cheap to clone.

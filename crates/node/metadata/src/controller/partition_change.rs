@@ -8,6 +8,9 @@
 //! - If ELR is disabled, the last member of the ISR stays in the ISR while its broker is down.
 //! - A replica whose log is gone leaves the ELR at the latest when another replica becomes leader,
 //!   because its broker then starts a new log.
+//! - A reassignment to one replica deletes the other copies only after the leader has confirmed that
+//!   this replica has synced the committed records. Kafka completes it at once, so that a power
+//!   failure of that one broker loses them.
 
 use std::collections::BTreeSet;
 
@@ -16,10 +19,10 @@ use protocol::{Uuid, mutant};
 
 use super::log_reports::are_logs_reported;
 use super::reassignment::Reassignment;
-use crate::features::MetadataVersion;
+use crate::features::{HANDOVERS, MetadataVersion};
 use crate::image::{
     ClusterImage, DIRECTORY_LOST, LeaderRecoveryState, NO_LEADER, NO_LEADER_CHANGE,
-    PartitionRegistration,
+    PartitionRegistration, sole_target,
 };
 use crate::record::VersionedRecord;
 
@@ -61,6 +64,9 @@ pub(super) struct PartitionChange<'a> {
     pub(super) min_insync_replicas: usize,
     /// Whether the cluster tracks eligible leader replicas (ELR, KIP-966).
     pub(super) is_elr_enabled: bool,
+    /// Whether a reassignment to one replica must still wait for the leader's confirmation that the
+    /// replica has synced its log.
+    pub(super) awaits_sole_target: bool,
     /// The broker id and the new log directory of a replica whose directory assignment changes.
     pub(super) moved_replica: Option<(i32, Uuid)>,
     /// The broker registrations, which determine for example the directories of new replicas.
@@ -111,6 +117,7 @@ impl PartitionChange<'_> {
             eligible.retain(|replica| old.directory(*replica) != Some(DIRECTORY_LOST));
         }
         self.bump_leader_epoch_if_replicas_leave(&mut record);
+        self.bump_leader_epoch_if_one_replica_will_stay(&mut record);
         let keeps_eligible = self.is_elr_enabled;
         if record.isr.is_some() || !keeps_eligible {
             eligible.clear();
@@ -222,6 +229,9 @@ impl PartitionChange<'_> {
     /// [`Reassignment::completion`] finds that it can finish safely. `complete` contains the
     /// replicas that have all committed records.
     fn complete_reassignment(&mut self, complete: &BTreeSet<i32>) {
+        if self.awaited_target().is_some() && complete.len() > 1 {
+            return;
+        }
         let reassignment = Reassignment {
             removing: self.target_removing.clone(),
             adding: self.target_adding.clone(),
@@ -242,6 +252,28 @@ impl PartitionChange<'_> {
         let old = self.partition;
         let leave = |replica: &i32| !self.target_replicas.contains(replica);
         if record.leader == NO_LEADER_CHANGE && old.replicas.iter().any(leave) {
+            record.leader = old.leader;
+        }
+    }
+
+    /// Returns the only target of the reassignment, if its sync is awaited. A broker of Apache Kafka
+    /// neither syncs nor confirms, so nothing waits if the target or the leader is one.
+    fn awaited_target(&self) -> Option<i32> {
+        let target = sole_target(&self.target_replicas, &self.target_removing)?;
+        let brokers = [target, self.partition.leader].map(|id| self.cluster.broker(id));
+        let can_confirm = brokers
+            .iter()
+            .flatten()
+            .all(|broker| broker.features.iter().any(|feature| feature.name == HANDOVERS));
+        (self.awaits_sole_target && can_confirm).then_some(target)
+    }
+
+    /// Bumps the leader epoch when a reassignment to one existing replica starts. That replica then
+    /// syncs its log before each fetch, and the new epoch tells the leader which fetches did so.
+    fn bump_leader_epoch_if_one_replica_will_stay(&self, record: &mut PartitionChangeRecord) {
+        let old = self.partition;
+        let is_new = |target| old.replicas.contains(&target) && old.sole_target() != Some(target);
+        if record.leader == NO_LEADER_CHANGE && self.awaited_target().is_some_and(is_new) {
             record.leader = old.leader;
         }
     }

@@ -190,7 +190,8 @@ impl Controller<'_> {
     ) -> Option<VersionedRecord> {
         let elections = self.elections_of(topic);
         let mut current = Reassignment::of(partition);
-        current.drop_abandoned(target, partition, elections.min_insync_replicas);
+        let minimum = elections.min_insync_replicas;
+        current.drop_abandoned(target, partition, minimum, self.settings.awaits_sole_target);
         let reassignment = current.towards(target);
         let mut target_isr = partition.isr.clone();
         target_isr.retain(|replica| reassignment.replicas.contains(replica));
@@ -235,10 +236,13 @@ impl Controller<'_> {
         self.check_keeps_intact_copy(topic, index, partition, &cancelled.replicas)?;
         let minimum = elections.min_insync_replicas;
         let complete = partition.complete_replicas();
-        if !keeps_enough(&complete, &cancelled.isr, &cancelled.replicas, minimum) {
-            // Dropping the added replicas now would leave too few copies of the committed records.
-            // Reassign back to the original replicas instead, so that the added replicas are
-            // removed once enough original replicas have caught up.
+        let leaves_one = self.settings.awaits_sole_target
+            && matches!(cancelled.replicas[..], [only] if partition.isr.contains(&only))
+            && complete.len() > 1;
+        if leaves_one || !keeps_enough(&complete, &cancelled.isr, &cancelled.replicas, minimum) {
+            // Dropping the added replicas now would leave too few copies of the committed records,
+            // or one copy that may not be on disk. Reassign back to the original replicas instead,
+            // so that the added replicas are removed once that is safe.
             return Ok(self.begin_reassignment(topic, index, partition, &cancelled.replicas));
         }
         let can_lead = |id| self.can_lead(partition, id);

@@ -102,6 +102,7 @@ impl Reassignment {
         target: &[i32],
         partition: &PartitionRegistration,
         minimum: usize,
+        awaits_sole_target: bool,
     ) {
         // If the partition has no leader, any replica may have the last copy of some records, so
         // keep all replicas.
@@ -109,13 +110,18 @@ impl Reassignment {
             return;
         }
         let complete = partition.complete_replicas();
-        for abandoned in difference(&self.adding, target) {
+        let all_abandoned = difference(&self.adding, target);
+        // If the only original replica would be the only copy, it may not have synced its log yet.
+        let leaves_one = awaits_sole_target
+            && difference(&self.replicas, &self.adding).len() == 1
+            && complete.iter().filter(|id| !all_abandoned.contains(id)).count() == 1;
+        for abandoned in all_abandoned {
             let mut replicas = self.replicas.clone();
             replicas.retain(|replica| *replica != abandoned);
             let mut isr = partition.isr.clone();
             isr.retain(|replica| replicas.contains(replica));
-            let is_needed =
-                complete.contains(&abandoned) && !keeps_enough(&complete, &isr, &replicas, minimum);
+            let is_needed = complete.contains(&abandoned)
+                && (leaves_one || !keeps_enough(&complete, &isr, &replicas, minimum));
             if abandoned != partition.leader && !is_needed {
                 self.replicas = replicas;
                 self.adding.retain(|replica| *replica != abandoned);

@@ -106,6 +106,7 @@ impl Node {
                 partition_count: 1,
                 replicas: ReplicaSettings::default(),
                 unclean_recovery_timeout_ms: RECOVERY_TIMEOUT_MS,
+                awaits_sole_target: true,
             },
             random: Counter(0),
             now,

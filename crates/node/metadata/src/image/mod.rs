@@ -39,6 +39,7 @@ pub use delta::{
 };
 pub use error::ReplayError;
 pub use features::FeaturesImage;
+pub(crate) use partition::sole_target;
 pub use partition::{
     DIRECTORY_LOST, DIRECTORY_MIGRATING, DIRECTORY_UNASSIGNED, LeaderRecoveryState, NO_LEADER,
     NO_LEADER_CHANGE, PartitionRegistration, is_reserved_directory,

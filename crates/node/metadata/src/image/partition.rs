@@ -202,6 +202,11 @@ impl PartitionRegistration {
         self.isr.iter().chain(&self.eligible_leader_replicas).copied().collect_set()
     }
 
+    /// Returns the only replica that the reassignment in progress will leave, if it leaves one.
+    pub fn sole_target(&self) -> Option<i32> {
+        sole_target(&self.replicas, &self.removing_replicas)
+    }
+
     /// Returns whether the partition has eligible leader replicas or a last known leader, both of
     /// which a `ClearElrRecord` clears.
     pub fn has_eligible_leader_replicas(&self) -> bool {
@@ -237,4 +242,11 @@ fn pair_directories(
         });
     }
     Ok(directories.to_vec())
+}
+
+/// Returns the only one of `replicas` that is left without `removing`. Returns `None` if several are
+/// left, or if nothing is removed.
+pub(crate) fn sole_target(replicas: &[i32], removing: &[i32]) -> Option<i32> {
+    let mut kept = replicas.iter().copied().filter(|replica| !removing.contains(replica));
+    kept.next().filter(|_| !removing.is_empty() && kept.next().is_none())
 }

@@ -2,8 +2,8 @@
 //! cases:
 //! - An append brings the number of unsynced records to `flush.messages`. The append is then
 //!   acknowledged and becomes visible only after the fsync, as in Kafka.
-//! - The leader is the only member of the ISR, and no flush key is set. The high watermark then
-//!   waits for the fsync, but the response to `acks=1` does not.
+//! - The leader is the only member of the ISR or the only target of a reassignment, and no flush
+//!   key is set. The high watermark then waits for the fsync, but the response to `acks=1` does not.
 //! - A follower may not report its log end to the leader before an fsync.
 //!
 //! Flushes that no request waits for are in `upkeep`.
@@ -38,8 +38,6 @@ const BULK_DELAY: Duration = Duration::from_millis(25);
 pub(super) struct SyncState {
     /// True if no flush key is set, so that the only copy of a committed record must be on disk.
     pub(super) protects_sole_copy: AtomicBool,
-    /// True if a reassignment is under way that leaves only this replica.
-    pub(super) becomes_sole_copy: AtomicBool,
     /// The number of requests that are not served yet. While the number is above zero, the
     /// partition's task is queued or running.
     request_count: AtomicUsize,

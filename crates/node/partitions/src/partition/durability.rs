@@ -76,7 +76,6 @@ impl LocalPartition {
         if registration.has_other_replicas && !self.is_log_empty() {
             outcomes.push(self.add_to_inventory().await.map_err(LogError::Disk));
         }
-        self.syncs.becomes_sole_copy.store(self.is_sole_target(), Ordering::Relaxed);
         // Records that were recovered after the process was killed may exist only in the page
         // cache. A sole replica syncs them before it leads, so that its first high watermark covers
         // all records that were committed before.
@@ -103,15 +102,5 @@ impl LocalPartition {
             return Ok(());
         }
         Box::pin(log.sync_records()).await
-    }
-
-    /// Returns true if a reassignment is removing all replicas but this one.
-    fn is_sole_target(&self) -> bool {
-        let local = self.shared.parts.settings.local.0;
-        self.shared.latest.registration(self.id()).is_some_and(|registration| {
-            let (replicas, removed) = (&registration.replicas, &registration.removing_replicas);
-            let kept = replicas.iter().filter(|replica| !removed.contains(replica));
-            !removed.is_empty() && kept.eq([&local])
-        })
     }
 }

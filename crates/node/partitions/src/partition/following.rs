@@ -69,9 +69,7 @@ impl LocalPartition {
             }
             // Look for unsynced records before the state machine does. Otherwise a background flush
             // could end in between, and no sync would resume the deferred fetch.
-            let log = context.log;
-            let may_wait_for_sync = log.is_flush_required()
-                || log.becomes_sole_copy() && log.first_volatile_offset().is_some();
+            let may_wait_for_sync = state.core.must_sync_before_fetch(context);
             let next = state.core.next_fetch(context);
             if next.is_none() && state.core.is_following() {
                 self.is_fetch_deferred.store(true, Ordering::Relaxed);

@@ -53,6 +53,8 @@ pub(crate) struct Follower {
     /// True if the log ended below the high watermark of the leader's last response, so that the
     /// next fetch cannot let the follower join the ISR.
     is_behind: bool,
+    /// True while a reassignment is under way that will delete all other replicas.
+    becomes_sole_copy: bool,
     /// The waiting fetches of consumers that read from this follower.
     waiters: Waiters,
 }
@@ -168,6 +170,7 @@ impl Follower {
             step: Step::Fetching,
             membership: if is_in_sync { Membership::InSync } else { Membership::Outside },
             is_behind: false,
+            becomes_sole_copy: assignment.sole_target == Some(state.local),
             waiters,
         };
         let Some(leader) = assignment.leader else {
@@ -196,6 +199,7 @@ impl Follower {
         assignment: &PartitionAssignment,
         effects: &mut Vec<Effect>,
     ) {
+        self.becomes_sole_copy = assignment.sole_target == Some(state.local);
         if assignment.isr.contains(&state.local) {
             if let (Some(leader), Membership::CatchingUp) = (self.leader, self.membership) {
                 effects.push(Effect::FetchFrom { leader, epoch: state.leader_epoch });
@@ -382,11 +386,14 @@ impl Follower {
         context: &Context<'_>,
         state: &ReplicaState,
     ) -> Option<NextFetch> {
-        let log = context.log;
-        let may_become_sole_copy = !self.is_behind && log.becomes_sole_copy();
-        let must_sync = log.is_flush_required()
-            || may_become_sole_copy && log.first_volatile_offset().is_some();
-        self.position(context, state).filter(|_| !must_sync)
+        self.position(context, state).filter(|_| !self.must_sync(context))
+    }
+
+    /// Returns whether the log must be synced before the next fetch reports its end to the leader.
+    pub(crate) fn must_sync(&self, context: &Context<'_>) -> bool {
+        let may_become_sole_copy = self.becomes_sole_copy && !self.is_behind;
+        context.log.is_flush_required()
+            || may_become_sole_copy && context.log.first_volatile_offset().is_some()
     }
 
     /// Returns the fetch that continues at the log end. Unlike `next_fetch`, this method ignores a

@@ -14,6 +14,9 @@
 //! The leader confirms an announcement by proposing the ISR that it already has. Kafka's controller
 //! announces nothing, so a new preferred leader also counts as the sign of an election.
 //!
+//! A reassignment to one member of the ISR waits for a confirmation too, which the leader sends only
+//! when that replica has synced the committed records.
+//!
 //! Invariant: while a change is ahead, a replica joins the ISR only if that replica and all members
 //! have every acknowledged record.
 
@@ -36,6 +39,10 @@ pub(super) struct Handover {
     /// reassignment.
     until_ms: u64,
     announcement: Option<Announcement>,
+    /// The only replica that a reassignment will leave.
+    pub(super) sole_target: Option<BrokerId>,
+    /// The partition epoch of the last confirmation that the controller has received.
+    confirmed_epoch: Option<PartitionEpoch>,
     /// The offset after the last record that a producer has written without waiting for the
     /// followers. The records of earlier leaders count too. The value is `None` until the first
     /// assignment.
@@ -53,7 +60,14 @@ struct Announcement {
 impl Handover {
     pub(super) const fn new(assignment: &PartitionAssignment) -> Self {
         let successor = assignment.successor;
-        Self { successor, until_ms: 0, announcement: None, acknowledged_end: None }
+        Self {
+            successor,
+            until_ms: 0,
+            announcement: None,
+            sole_target: None,
+            confirmed_epoch: None,
+            acknowledged_end: None,
+        }
     }
 
     pub(super) fn on_assignment(
@@ -62,6 +76,7 @@ impl Handover {
         assignment: &PartitionAssignment,
     ) {
         self.acknowledged_end.get_or_insert_with(|| context.log.log_end_offset());
+        self.sole_target = assignment.sole_target;
         let until_ms = context.now.monotonic_ms + ELECTION_WAIT_MS;
         let is_new = std::mem::replace(&mut self.successor, assignment.successor) != self.successor;
         self.until_ms = match self.successor {
@@ -81,7 +96,8 @@ impl Handover {
     }
 
     /// Records that the controller has received the leader's confirmation.
-    pub(super) const fn on_confirmed(&mut self) {
+    pub(super) const fn on_confirmed(&mut self, epoch: PartitionEpoch) {
+        self.confirmed_epoch = Some(epoch);
         if let Some(announcement) = &mut self.announcement {
             announcement.is_confirmed = true;
         }
@@ -135,9 +151,15 @@ impl Leader {
         effects: &mut Vec<Effect>,
     ) {
         let now_ms = context.now.monotonic_ms;
-        let may_confirm = self.handover.needs_confirmation(now_ms)
-            && self.isr.may_propose(now_ms)
-            && self.isr.committed.len() > 1;
+        // The controller takes any confirmation as that of the reassignment too.
+        let is_due = match self.handover.sole_target.filter(|it| self.isr.committed.contains(it)) {
+            Some(target) => {
+                self.handover.confirmed_epoch != Some(state.partition_epoch)
+                    && self.has_synced(context, state, target)
+            }
+            None => self.handover.needs_confirmation(now_ms) && self.isr.committed.len() > 1,
+        };
+        let may_confirm = is_due && self.isr.may_propose(now_ms);
         if !may_confirm && !self.waiters.watches(Watched::Replicated) {
             return;
         }
@@ -154,6 +176,20 @@ impl Leader {
         }
         if may_confirm && self.handover.is_covered_by(end) {
             self.propose(context, state, &self.isr.committed.clone(), effects);
+        }
+    }
+
+    /// Returns whether `target`, the only target of a reassignment and a member of the ISR, has
+    /// synced all committed records.
+    fn has_synced(&self, context: &Context<'_>, state: &ReplicaState, target: BrokerId) -> bool {
+        match self.followers.get(&target) {
+            // The target syncs before each fetch of this leader epoch.
+            Some(follower) => follower.log_end_offset.is_some(),
+            // An earlier leader may have committed records above the high watermark.
+            None => context
+                .log
+                .first_volatile_offset()
+                .is_none_or(|volatile| volatile >= state.high_watermark.max(self.epoch_start)),
         }
     }
 

@@ -9,9 +9,10 @@
 //!   proposed), the followers that are caught up and eligible to join, and the followers that have
 //!   been offered the leadership. The leader's own log counts only up to its committable end
 //!   offset.
-//! - While the leader is the only member of the committed ISR, the high watermark passes no
-//!   volatile record, which is a record that a power failure could lose. The leader also syncs the
-//!   records that were committed before the ISR shrank. Kafka waits for no fsync here.
+//! - While the leader is the only member of the committed ISR or the only target of a reassignment,
+//!   the high watermark passes no volatile record, which is a record that a power failure could
+//!   lose. The leader also syncs the records that were committed before. Kafka waits for no fsync
+//!   here.
 //! - The high watermark never decreases. While the ISR is smaller than `min.insync.replicas`, the
 //!   high watermark advances only to keep up with the log start offset (KIP-966).
 //! - Every event that can satisfy a waiter ends with `settle`, so that no satisfied waiter keeps
@@ -257,7 +258,7 @@ impl Leader {
         // above `log_end`.
         let mut committed = self.committed_offset(context);
         // For the same reason, look for volatile records only now, so that none is overlooked.
-        if let Some(volatile) = self.first_endangered_offset(context) {
+        if let Some(volatile) = self.first_endangered_offset(context, state) {
             committed = committed.min(volatile);
             effects.push(Effect::SyncRecords);
         }
@@ -463,11 +464,15 @@ impl Leader {
     /// Returns the offset of the first record that a power failure of this machine alone could
     /// lose. A follower that is only proposed for the ISR does not count, because the controller
     /// might not elect that follower.
-    fn first_endangered_offset(&self, context: &Context<'_>) -> Option<Offset> {
+    fn first_endangered_offset(
+        &self,
+        context: &Context<'_>,
+        state: &ReplicaState,
+    ) -> Option<Offset> {
         mutant!(sole_copies_are_committed_without_fsync { return None });
-        match self.isr.committed.len() {
-            1 => context.log.first_volatile_offset(),
-            _ => None,
+        match self.isr.committed.len() == 1 || self.handover.sole_target == Some(state.local) {
+            true => context.log.first_volatile_offset(),
+            false => None,
         }
     }
 

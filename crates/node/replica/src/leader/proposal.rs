@@ -60,7 +60,7 @@ impl Leader {
                     && answer.isr.contains(&state.local);
                 if is_ours {
                     if answer.isr == self.isr.committed {
-                        self.handover.on_confirmed();
+                        self.handover.on_confirmed(answer.partition_epoch);
                     }
                     state.partition_epoch = answer.partition_epoch;
                     self.commit_isr(context, answer.isr);

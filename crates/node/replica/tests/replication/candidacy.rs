@@ -151,6 +151,7 @@ impl Scene {
             replicas: (1..=3).map(BrokerId).collect(),
             successor: None,
             is_reassigning: false,
+            sole_target: None,
             handover_epoch: None,
         };
         self.partition.apply(&context(self.now, &self.log), &assignment).unwrap();

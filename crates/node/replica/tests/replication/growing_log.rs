@@ -65,6 +65,7 @@ fn the_high_watermark_is_inside_a_log_that_grows_meanwhile() {
         replicas: BTreeSet::from([local]),
         successor: None,
         is_reassigning: false,
+        sole_target: None,
         handover_epoch: None,
     };
     let mut partition = Partition::new(local, Offset::ZERO);

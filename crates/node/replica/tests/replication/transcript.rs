@@ -334,6 +334,7 @@ impl Scene {
                     replicas: arguments.brokers("replicas"),
                     successor: arguments.broker("successor"),
                     is_reassigning: arguments.number("reassigning") == Some(1),
+                    sole_target: arguments.broker("sole-target"),
                     handover_epoch: arguments.epoch("announced").map(|it| PartitionEpoch(it.0)),
                 };
                 self.call(|partition, context| partition.apply(context, &assignment))

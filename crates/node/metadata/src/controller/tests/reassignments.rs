@@ -3,7 +3,7 @@
 
 use super::*;
 use crate::controller::reassignment::Reassignment;
-use crate::features::ELIGIBLE_LEADER_REPLICAS_VERSION;
+use crate::features::{ELIGIBLE_LEADER_REPLICAS_VERSION, HANDOVERS};
 
 const BROKERS: i32 = 6;
 
@@ -18,6 +18,22 @@ struct Moves {
 impl Moves {
     fn from(origin: &[i32]) -> Self {
         let mut node = Node::with_brokers(BROKERS);
+        node.create_on("t", origin);
+        Self { node, origin: origin.to_vec(), target: origin.to_vec() }
+    }
+
+    /// The same with brokers that confirm a reassignment to one replica.
+    fn with_handovers(origin: &[i32]) -> Self {
+        let mut node = Node::with_brokers(0);
+        for id in 1..=BROKERS {
+            let feature = Feature {
+                name: HANDOVERS.into(),
+                min_supported_version: 0,
+                max_supported_version: 1,
+            };
+            node.register_with(id, |features| features.push(feature)).unwrap();
+            node.heartbeat(id, |_| ()).unwrap();
+        }
         node.create_on("t", origin);
         Self { node, origin: origin.to_vec(), target: origin.to_vec() }
     }
@@ -267,5 +283,33 @@ proptest! {
             prop_assert_eq!(&moves.replicas(), &moves.target);
         }
         prop_assert!(!moves.is_in_progress());
+    }
+}
+
+#[test]
+fn a_reassignment_to_one_in_sync_replica_waits_for_the_leaders_confirmation() {
+    for target in [1, 2] {
+        let mut moves = Moves::with_handovers(&[1, 2, 3]);
+        let epoch = moves.node.partition("t", 0).leader_epoch;
+        moves.reassign(&[target]);
+        assert!(moves.is_in_progress());
+        assert_eq!(moves.node.partition("t", 0).leader_epoch, epoch + 1);
+        moves.propose(3, false);
+        assert!(moves.is_in_progress(), "another change of the ISR confirms nothing");
+        let _ = moves.node.alter_isr("t", 1, &[1, 2]);
+        assert_eq!(moves.replicas(), [target]);
+    }
+}
+
+#[test]
+fn an_added_replica_stays_until_the_only_original_one_has_synced() {
+    for target in [None, Some(&[1][..]), Some(&[1, 4])] {
+        let mut moves = Moves::with_handovers(&[1]);
+        moves.reassign(&[1, 2, 3]);
+        moves.propose(2, true);
+        moves.node.reassign("t", 0, target).unwrap();
+        assert_eq!(moves.node.partition("t", 0).removing_replicas, [2], "{target:?}");
+        moves.catch_up(&[4, 2]);
+        assert_eq!(moves.replicas(), target.unwrap_or(&[1]));
     }
 }

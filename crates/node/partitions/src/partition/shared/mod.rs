@@ -196,10 +196,6 @@ impl LogView for LogAdapter<'_> {
         is_protected.then(|| self.log.first_unsynced_offset()).flatten()
     }
 
-    fn becomes_sole_copy(&self) -> bool {
-        self.syncs.becomes_sole_copy.load(Ordering::Relaxed)
-    }
-
     fn last_stable_offset(&self, high_watermark: Offset) -> Offset {
         self.log.last_stable_offset(high_watermark)
     }
