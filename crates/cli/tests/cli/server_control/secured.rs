@@ -112,22 +112,28 @@ fn a_secured_cluster_serves_only_what_is_allowed_and_can_be_operated_like_any_ot
 #[test]
 #[cfg(feature = "schemas")]
 fn the_registry_of_a_secured_cluster_rejects_anonymous_writes() {
-    use std::io::{Read, Write};
-    use std::net::TcpStream;
+    use rest::{Method, RestClient, RestRequest, StatusCode};
 
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     let stage = Stage::new("cluster-secure-registry");
     let (port, registry_port) = (free_ports(), free_ports());
     let file = concat!(env!("CARGO_MANIFEST_DIR"), "/../../examples/schemas/order-1.avsc");
     let check = |options: &str| {
         klamm(&stage, &format!("cluster start {options}")).succeeded();
-        let mut anonymous = TcpStream::connect(("127.0.0.1", registry_port)).unwrap();
-        write!(anonymous, "DELETE /subjects/a HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n").unwrap();
-        let mut status = [0; 12];
-        anonymous.read_exact(&mut status).unwrap();
+        let (anonymous, url) = (
+            RestClient::new(security::ConfigMap::default()),
+            format!("http://127.0.0.1:{registry_port}"),
+        );
+        let deletion = anonymous.send(&url, RestRequest::new(Method::DELETE, "/subjects/a", ""));
+        let status = runtime.block_on(deletion).unwrap().status;
         let registered =
             klamm(&stage, &format!("schemas register a {file} --profile klamm-cluster"));
         klamm(&stage, "cluster stop").succeeded();
-        assert_eq!((&status, registered.code), (b"HTTP/1.1 401", Some(0)), "{registered:?}");
+        assert_eq!(
+            (status, registered.code),
+            (StatusCode::UNAUTHORIZED, Some(0)),
+            "{registered:?}"
+        );
     };
     check(&format!("--secure --nodes 1 --port {port} --schema-registry-port {registry_port}"));
     // Earlier releases have written no password into the registry's file.
