@@ -79,6 +79,10 @@ const DELETIONS: Tests = Tests { program: "tier", filter: "deletions::" };
 const AWAY: Tests = Tests { program: "node", filter: "replicated::away::" };
 const STARTUP: Tests = Tests { program: "storage", filter: "startup_damage::" };
 const RECORD_SYNC: Tests = Tests { program: "storage", filter: "record_sync::" };
+const SOLE_COPY: Tests = Tests { program: "node", filter: "sole_copy::" };
+const LATE_RECORDS: Tests = Tests { program: "storage", filter: "tests::late::" };
+const LEFT_BEHIND: Tests = Tests { program: "directories", filter: "left_behind::" };
+const LISTENERS: Tests = Tests { program: "config", filter: "listeners::" };
 const POWER_CUTS: Tests = Tests { program: "simulations", filter: "fifty_power_cuts" };
 const SEGMENT_REPAIR: Tests = Tests { program: "storage", filter: "repair::" };
 const BALANCER: Tests = Tests { program: "inspection", filter: "balancer::automatic::" };
@@ -110,6 +114,29 @@ pub(super) const KNOWN_BUGS: &[KnownBug] = &[
     bug("sole_copies_are_committed_without_fsync", "Kafka's default", POWER_CUTS,
         "A power cut of a single node loses records that were acknowledged with acks=all.")
         .not_simulated(),
+    bug("reassignments_leave_an_unsynced_copy", "Kafka's default", SOLE_COPY,
+        "A reassignment to one replica deletes the others before that replica has synced.")
+        .not_simulated(),
+    bug("new_topics_get_one_replica", "Kafka's default", METADATA,
+        "A cluster of three brokers keeps one copy of a new topic.").not_simulated(),
+    bug("short_internal_topics_never_grow", "Kafka's default", METADATA,
+        "The offsets of a cluster that began with one broker keep one copy.").not_simulated(),
+    bug("tombstones_expire_during_copies", "Kafka's cleaner", AWAY,
+        "A slow copy of a compacted log misses a tombstone, and keeps the deleted key.")
+        .not_simulated(),
+    bug("late_records_are_deleted_on_arrival", "Kafka's default", LATE_RECORDS,
+        "Retention deletes the records of a restored backup at once.").not_simulated(),
+    bug("moves_delete_saved_records", "Klamm 0.5.0", LEFT_BEHIND,
+        "A move deletes the only copy of truncated records.").not_simulated(),
+    bug("failing_jobs_are_dropped", "Kafka's default", WINDOWS,
+        "A queue drops its jobs while the workers' database is down.").not_simulated(),
+    bug("deleted_users_stay_connected", "Kafka's default", TOKENS,
+        "A deleted user keeps reading on an open connection.").not_simulated(),
+    bug("local_nodes_listen_on_all_interfaces", "Kafka's default", LISTENERS,
+        "Other machines can read the data of a node that advertises only localhost.")
+        .not_simulated(),
+    bug("session_passwords_follow_from_ids", "ZooKeeper's default", ZNODES,
+        "Any client can take over a session whose id it has seen.").not_simulated(),
     bug("syncs_omit_the_names_of_new_segments", "fsync(2)", RECORD_SYNC,
         "A power cut loses a new segment although its records were synced.").not_simulated(),
     bug("fenced_replicas_join_the_isr", "KIP-841, KAFKA-13916", METADATA,

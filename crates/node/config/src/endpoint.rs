@@ -59,6 +59,7 @@ pub(super) fn split_address(text: &str) -> Option<(&str, u16)> {
 
 /// The IP address of each advertised listener, or `None` unless all of them are on loopback.
 pub(super) fn loopback_hosts<'a>(advertised: impl Iterator<Item = &'a str>) -> Option<Vec<String>> {
+    protocol::mutant!(local_nodes_listen_on_all_interfaces { return None });
     let hosts = advertised.map(|text| match HostPort::parse(text.trim())?.host {
         host if host.eq_ignore_ascii_case("localhost") => Some("127.0.0.1".to_owned()),
         host => host.parse::<IpAddr>().is_ok_and(|ip| ip.is_loopback()).then_some(host),

@@ -27,6 +27,7 @@ impl LogConfig {
     /// Returns the age above which a segment is late if it has that age at its last append. Returns
     /// `None` if all segments age by their timestamps.
     pub fn late_after_ms(&self) -> Option<i64> {
+        protocol::mutant!(late_records_are_deleted_on_arrival { return None });
         let retention_ms = self.retention_ms.filter(|_| self.delete && self.keeps_late_records)?;
         // Each replica has its own jitter, so a follower may end a segment earlier than its leader.
         let jitter_ms = self.segment_jitter_ms.min(self.segment_ms);

@@ -73,6 +73,7 @@ pub enum KeptKind {
 impl KeptKind {
     /// Returns the kind of an entry in a partition's directory, if the entry must be kept.
     pub(crate) fn of(entry: &DirectoryEntry) -> Option<Self> {
+        protocol::mutant!(moves_delete_saved_records { return None });
         if entry.is_directory && entry.name.starts_with(cut_off::DIRECTORY_PREFIX) {
             return Some(Self::CutOff);
         }

@@ -105,6 +105,7 @@ impl Revocations for MetadataRevocations {
 }
 
 fn has_revocations(before: &Published, after: &Published) -> bool {
+    protocol::mutant!(deleted_users_stay_connected { return false });
     let (before, after) = (&before.image, &after.image);
     after.scram().has_removals_since(before.scram())
         || after.delegation_tokens().has_revocations_since(before.delegation_tokens())

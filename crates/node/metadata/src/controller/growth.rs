@@ -76,6 +76,7 @@ impl Controller<'_> {
 
     fn start_growth(&self, topic: &Arc<TopicImage>) -> Option<Outcome<GrowthStep>> {
         let cluster = self.image().cluster();
+        protocol::mutant!(short_internal_topics_never_grow { return None });
         let brokers = cluster.brokers();
         let brokers =
             brokers.filter(|it| cluster.is_active(it.id) && it.has_uncordoned_directory());

@@ -259,6 +259,7 @@ impl PartitionChange<'_> {
     /// Returns the only target of the reassignment, if its sync is awaited. A broker of Apache Kafka
     /// neither syncs nor confirms, so nothing waits if the target or the leader is one.
     fn awaited_target(&self) -> Option<i32> {
+        mutant!(reassignments_leave_an_unsynced_copy { return None });
         let target = sole_target(&self.target_replicas, &self.target_removing)?;
         let brokers = [target, self.partition.leader].map(|id| self.cluster.broker(id));
         let can_confirm = brokers

@@ -318,6 +318,7 @@ impl Leader {
     /// Returns the lowest log end among the followers that have fetched in this leader epoch
     /// and since `then_ms`.
     pub(crate) fn lowest_end_since(&self, then_ms: u64) -> Option<Offset> {
+        mutant!(tombstones_expire_during_copies { return None });
         let recent = self.followers.values().filter(|it| it.has_fetched_since(then_ms));
         recent.filter_map(|follower| follower.log_end_offset).min()
     }

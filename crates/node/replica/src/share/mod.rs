@@ -132,6 +132,11 @@ impl ShareSettings {
     /// Returns the next state of records whose delivery has failed. `is_release` is true if the
     /// member has released them, and false if it has lost its lock.
     fn state_after_failure(&self, span: &Span, now_ms: u64, is_release: bool) -> RecordState {
+        protocol::mutant!(failing_jobs_are_dropped {
+            if span.delivery_count >= self.delivery_count_limit {
+                return DeadLetterCause::DeliveryLimit.state(self);
+            }
+        });
         if span.delivery_count >= self.delivery_count_limit && self.archives_at_limit() {
             DeadLetterCause::DeliveryLimit.state(self)
         } else {

@@ -108,6 +108,7 @@ impl Leader {
     /// Sets the secret from which the passwords of new sessions are computed. Without a secret, new
     /// sessions get the derived password, which servers of earlier releases can check too.
     pub fn set_password_secret(&mut self, secret: Option<Secret>) {
+        mutant!(session_passwords_follow_from_ids { return });
         self.password_secret = secret.filter(|_| !self.settings.derives_passwords);
     }
 
