@@ -154,6 +154,9 @@ impl<'a, 'i> Prover<'a, 'i> {
                 return Ok(());
             }
         }
+        if let Some(parts) = self.split_by_pairs(reader, writer)? {
+            return parts.iter().try_for_each(|part| self.includes(reader, part));
+        }
         for kind in &writer.types {
             let writer = writer.of_type(*kind);
             let proof = self.check_keywords(reader, &writer, *kind);
@@ -214,6 +217,11 @@ impl<'a, 'i> Prover<'a, 'i> {
         kind: Type,
         keyword: &str,
     ) -> Proof {
+        if let Some(unpaired) = self.pair_off(reader, writer, keyword)?
+            && unpaired.covers_writer()
+        {
+            return self.check_overlap(writer, keyword, unpaired.of_reader);
+        }
         let branches = self.index.list(reader, keyword);
         let mut failures = Vec::new();
         for (position, branch) in branches.iter().enumerate() {
@@ -223,23 +231,8 @@ impl<'a, 'i> Prover<'a, 'i> {
                 failures.extend(is_candidate.then_some(proof));
                 continue;
             }
-            let others =
-                branches.iter().enumerate().filter(|(it, _)| keyword == "oneOf" && *it != position);
-            for (_, other) in others {
-                if !self.are_disjoint(writer, other)? {
-                    let description =
-                        "a value of the writer may match several branches of the reader's oneOf";
-                    let remedy =
-                        "use anyOf, or give each branch a required property with its own const";
-                    return self.fail(
-                        "COMBINED_TYPE_SUBSCHEMAS_OVERLAP",
-                        None,
-                        description.into(),
-                        remedy,
-                    );
-                }
-            }
-            return Ok(());
+            let others = branches[..position].iter().chain(&branches[position + 1..]);
+            return self.check_overlap(writer, keyword, others);
         }
         // The branch that has failed deepest in the value is probably the intended one.
         let depth = |proof: &Proof| match proof {
@@ -253,6 +246,26 @@ impl<'a, 'i> Prover<'a, 'i> {
             Some(closest) => closest,
             None => self.narrowed("COMBINED_TYPE_SUBSCHEMAS_CHANGED", keyword),
         }
+    }
+
+    /// For `oneOf`, the branches other than the one that accepts a value must refuse it.
+    fn check_overlap(
+        &mut self,
+        writer: &Writer<'a>,
+        keyword: &str,
+        others: impl IntoIterator<Item = &'a Value>,
+    ) -> Proof {
+        for other in others.into_iter().filter(|_| keyword == "oneOf") {
+            if !self.are_disjoint(writer, other)? {
+                let description =
+                    "a value of the writer may match several branches of the reader's oneOf";
+                let remedy =
+                    "use anyOf, or give each branch a required property with its own const";
+                let kind = "COMBINED_TYPE_SUBSCHEMAS_OVERLAP";
+                return self.fail(kind, None, description.into(), remedy);
+            }
+        }
+        Ok(())
     }
 
     fn check_conditions(&mut self, reader: &'a Value, writer: &Writer<'a>) -> Proof {

@@ -5,6 +5,7 @@
 //! - In a parsed schema, every cycle of references passes through a property or an item.
 
 use std::collections::{HashMap, HashSet};
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use jsonschema::Draft;
 use serde_json::{Map, Value};
@@ -241,6 +242,29 @@ impl<'a> Index<'a> {
             }
         }
         Ok(true)
+    }
+
+    /// A hash that is equal for subschemas that [are alike](Self::are_alike).
+    pub(super) fn fingerprint(
+        &self,
+        schema: &'a Value,
+        budget: &mut Budget,
+    ) -> Result<u64, LimitExceeded> {
+        let (mut pending, mut hasher) = (vec![schema], DefaultHasher::new());
+        while let Some(value) = pending.pop() {
+            budget.spend(1 + value.as_object().map_or(0, Map::len))?;
+            match value {
+                Value::Object(_) => {
+                    for (name, member) in self.constraints(value) {
+                        name.hash(&mut hasher);
+                        pending.push(member);
+                    }
+                }
+                Value::Array(elements) => pending.extend(elements),
+                scalar => scalar.hash(&mut hasher),
+            }
+        }
+        Ok(hasher.finish())
     }
 
     /// The members of an object, without the annotations and definitions of a subschema. A

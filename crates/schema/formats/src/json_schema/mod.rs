@@ -10,6 +10,7 @@ mod emptiness;
 mod inclusion;
 mod index;
 mod objects;
+mod pairs;
 mod references;
 mod scalars;
 mod steps;

@@ -146,28 +146,32 @@ impl<'a> Writer<'a> {
 
     /// The cases of the first choice, which together have all its values.
     pub(super) fn cases(&self, index: &Index<'a>) -> Option<impl Iterator<Item = Self>> {
-        let (choice, rest) = self.choices.split_first()?;
-        let base = Self { choices: rest.to_vec(), ..self.clone() };
-        let count = match choice {
+        let count = match self.choices.first()? {
             Choice::AnyOf(branches) => branches.len(),
             Choice::OneOf(branches) => branches.len(),
             Choice::If(_) => 2,
         };
-        Some((0..count).map(move |case| match choice {
-            Choice::AnyOf(branches) => base.clone().and(index, [branches[case]]),
+        Some((0..count).map(move |case| self.case(index, 0, case)))
+    }
+
+    /// The values in one case of the choice at this position.
+    pub(super) fn case(&self, index: &Index<'a>, choice: usize, case: usize) -> Self {
+        let mut base = self.clone();
+        match base.choices.remove(choice) {
+            Choice::AnyOf(branches) => base.and(index, [branches[case]]),
             Choice::OneOf(branches) => {
                 let others = branches[..case].iter().chain(&branches[case + 1..]);
-                base.clone().and(index, [&branches[case]]).but_not(others)
+                base.and(index, [&branches[case]]).but_not(others)
             }
             Choice::If(schema) => {
                 let [condition, then, otherwise] =
                     ["if", "then", "else"].map(|it| index.get(schema, it));
                 match case {
-                    0 => base.clone().and(index, condition.into_iter().chain(then)),
-                    _ => base.clone().and(index, otherwise).but_not(condition),
+                    0 => base.and(index, condition.into_iter().chain(then)),
+                    _ => base.and(index, otherwise).but_not(condition),
                 }
             }
-        }))
+        }
     }
 
     pub(super) fn key(&self) -> WriterKey {

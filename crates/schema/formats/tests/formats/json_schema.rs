@@ -96,6 +96,35 @@ fn combinators_are_compared_by_their_values() {
 }
 
 #[test]
+fn a_long_list_of_branches_can_grow_but_not_shrink() {
+    let constant = |code: usize| json!({"const": format!("C{code}"), "title": code.to_string()});
+    let event = |code: usize| {
+        let properties = json!({"kind": {"const": code}});
+        json!({"type": "object", "required": ["kind"], "properties": properties})
+    };
+    for branch in [constant, event] {
+        for keyword in ["oneOf", "anyOf"] {
+            let list = |codes: Vec<usize>| {
+                let branches = Value::from_iter(codes.into_iter().map(branch));
+                parse(Format::Json, &json!({keyword: branches}).to_string())
+            };
+            let (old, new) = (list((0..300).collect()), list((0..303).rev().collect()));
+            assert_eq!(verdict(&new, &old), "", "{keyword}");
+            let refusal = verdict(&old, &new);
+            assert!(!refusal.is_empty() && !refusal.contains("TOO_COMPLEX"), "{keyword} {refusal}");
+        }
+    }
+    let table = "
+        {'oneOf':[{'const':'a'},{'const':'b'},STR]} | {'oneOf':[{'const':'a'},{'const':'b'}]} | \
+            VALUE_REFUSED /
+        {'oneOf':[STR,STR]} | {'oneOf':[STR]} | COMBINED_TYPE_SUBSCHEMAS_OVERLAP /
+        {'oneOf':[STR,{'const':'a'}]} | {'anyOf':[STR,{'const':'a'}]} | \
+            COMBINED_TYPE_SUBSCHEMAS_OVERLAP /
+        {'oneOf':[STR,{'type':'number'}]} | {'oneOf':[STR,{'type':'integer'}]} |";
+    check_verdicts(Format::Json, expand, table);
+}
+
+#[test]
 fn the_text_keeps_its_order_and_its_digits() {
     let schema = parse(Format::Json, r#"{ "type": "number", "maximum": 1.50 }"#);
     assert_eq!(schema.text(), r#"{"type":"number","maximum":1.50}"#);
@@ -133,7 +162,9 @@ fn comparisons_that_grow_exponentially_or_deep_are_bounded() {
     let choice =
         |at: usize| json!({"anyOf": (["a", "b"].map(|it| requiring(format!("{it}{at}"))))});
     let writer = json!({"allOf": Value::from_iter((0..40).map(choice))});
-    let reader = json!({"anyOf": [{"required": ["b39"]}, {"required": ["a39"]}]});
+    // No branch of the reader is written like one of the writer.
+    let branches = ["b39", "a39"].map(|name| json!({"required": [name], "properties": {}}));
+    let reader = json!({"anyOf": branches});
     let [reader, writer] = [reader, writer].map(|it| parse(Format::Json, &it.to_string()));
     assert_eq!(verdict(&reader, &writer), "TOO_COMPLEX /");
 
