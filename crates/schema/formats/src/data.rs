@@ -2,6 +2,7 @@
 
 use prost_reflect::{DynamicMessage, FieldDescriptor, FileDescriptor, MessageDescriptor};
 
+use crate::avro::ESCAPED_DOT;
 use crate::avro::{AvroSchema, Branches, Value};
 use crate::protobuf::{data as protobuf, decimals};
 use crate::{DataError, Json, JsonReferences, Model, Notation, Payload, Schema};
@@ -141,7 +142,9 @@ impl Schema {
         out: &mut Vec<u8>,
     ) -> Result<(), DataError> {
         DataError::contain(|| match &self.model {
-            Model::Avro(schema) => schema.encode_json(&Value::of_json(&parse(text)?), out),
+            Model::Avro(schema) => {
+                schema.encode_json(&Value::of_json(&parse(text)?), text.contains(ESCAPED_DOT), out)
+            }
             Model::Json(schema) => {
                 let compact = parse(text)?.to_string();
                 schema.validate(compact.as_bytes()).map(|()| out.extend(compact.bytes()))

@@ -8,9 +8,8 @@ use std::borrow::Cow;
 use bigdecimal::BigDecimal;
 use bigdecimal::num_bigint::BigInt;
 
-use super::decode::DECIMAL_BYTES_MAX;
 use super::times::Time;
-use super::value::decimal_text;
+use super::value::{ESCAPED_DOT, decimal_text, looks_like_fraction, looks_like_number};
 use super::{AvroSchema, Field, Kind, Node, NodeId, Value};
 use crate::limits::{Budget, DEPTH_MAX};
 use crate::{DataError, Json, varint};
@@ -24,6 +23,8 @@ enum Source {
     Typed,
     /// The JSON of a user, whose decimals are checked for mistakes.
     Text,
+    /// JSON with an [`ESCAPED_DOT`], whose author knows that a string has a decimal's bytes.
+    Escaped,
     /// The JSON of a user who writes decimals as numbers, with or without quotes.
     Readable,
     /// The JSON of a default, which is read as in Java.
@@ -60,8 +61,14 @@ impl AvroSchema {
         Encoder::new(self, Source::Typed, out).write_payload(value)
     }
 
-    pub(crate) fn encode_json(&self, value: &Value<'_>, out: &mut Vec<u8>) -> Result {
-        Encoder::new(self, Source::Text, out).write_payload(value)
+    pub(crate) fn encode_json(
+        &self,
+        value: &Value<'_>,
+        has_escaped_dot: bool,
+        out: &mut Vec<u8>,
+    ) -> Result {
+        let source = if has_escaped_dot { Source::Escaped } else { Source::Text };
+        Encoder::new(self, source, out).write_payload(value)
     }
 
     pub(crate) fn encode_readable_json(&self, value: &Value<'_>, out: &mut Vec<u8>) -> Result {
@@ -107,7 +114,7 @@ impl<'a> Encoder<'a> {
                 self.put(*it)
             }
             (Kind::Primitive("int" | "long"), Value::String(text))
-                if matches!(self.source, Source::Text | Source::Readable) =>
+                if matches!(self.source, Source::Text | Source::Escaped | Source::Readable) =>
             {
                 let time = Time::of(node).ok_or_else(|| mismatch(node, value))?;
                 let invalid =
@@ -264,8 +271,10 @@ impl<'a> Encoder<'a> {
             _ => None,
         };
         let bytes: Vec<u8> = bytes.ok_or_else(|| mismatch(node, value))?;
-        if matches!(self.source, Source::Text | Source::Readable) && scale.is_some() {
-            check_decimal(node, value, &bytes)?;
+        if matches!(self.source, Source::Text | Source::Escaped | Source::Readable)
+            && scale.is_some()
+        {
+            check_decimal(node, value, &bytes, self.source)?;
         }
         Ok(Cow::Owned(bytes))
     }
@@ -324,20 +333,23 @@ impl Fit {
 }
 
 /// A string stands for the bytes of a decimal, so a number in quotes would become another number.
-fn check_decimal(node: &Node, value: &Value<'_>, bytes: &[u8]) -> Result {
+fn check_decimal(node: &Node, value: &Value<'_>, bytes: &[u8], source: Source) -> Result {
     let precision = node.property("precision").and_then(Json::as_integer::<u64>);
     let exceeds_precision = || {
         let digits = || BigDecimal::from(BigInt::from_signed_bytes_be(bytes)).digits();
         precision.is_some_and(|precision| digits() > precision)
     };
-    let Value::String(text) = value else {
+    let Value::String(_) = value else {
         let error = || DataError::new("the number has more digits than the decimal's precision");
         return if exceeds_precision() { Err(error()) } else { Ok(()) };
     };
-    let is_number = text.len() <= DECIMAL_BYTES_MAX && text.parse::<BigDecimal>().is_ok();
+    let is_fraction = source != Source::Escaped && looks_like_fraction(bytes);
     let is_short = matches!(node.kind, Kind::Fixed(size) if bytes.len() < size as usize);
-    if is_short || is_number && (text.contains('.') || exceeds_precision()) {
-        return Err(DataError::new("a string is read as a decimal's bytes; remove the quotes"));
+    if is_short || is_fraction || looks_like_number(bytes) && exceeds_precision() {
+        return Err(DataError::new(format!(
+            "a string is read as a decimal's bytes; remove the quotes from a number, or write a \
+             dot among bytes as {ESCAPED_DOT}"
+        )));
     }
     Ok(())
 }

@@ -24,7 +24,7 @@ pub(crate) use decode::DECIMAL_BYTES_MAX;
 pub(crate) use parse::parse;
 pub(crate) use print::{print, print_resolved};
 pub use value::Value;
-pub(crate) use value::decimal_text;
+pub(crate) use value::{ESCAPED_DOT, decimal_text};
 
 const PRIMITIVES: [&str; 8] =
     ["null", "boolean", "int", "long", "float", "double", "bytes", "string"];

@@ -5,7 +5,11 @@ use std::borrow::Cow;
 use bigdecimal::BigDecimal;
 use bigdecimal::num_bigint::BigInt;
 
+use super::decode::DECIMAL_BYTES_MAX;
 use crate::{Json, Notation};
+
+/// A dot in JSON that marks a string as the bytes of a decimal. Other readers see a plain dot.
+pub(crate) const ESCAPED_DOT: &str = r"\u002e";
 
 /// A value of any Avro type. It borrows from its bytes and its schema.
 #[derive(Debug, Clone, PartialEq)]
@@ -67,6 +71,11 @@ impl<'a> Value<'a> {
             Self::Decimal(bytes, scale) if notation == Notation::Plain => {
                 Json::Decimal(decimal_text(bytes, *scale))
             }
+            // `Json::Decimal` is printed verbatim.
+            Self::Decimal(bytes, _) if looks_like_fraction(bytes) => {
+                let text = String::from_utf8_lossy(bytes).replace('.', ESCAPED_DOT);
+                Json::Decimal(format!("\"{text}\""))
+            }
             Self::Bytes(bytes) | Self::Decimal(bytes, _) => {
                 Json::Text(bytes.iter().copied().map(char::from).collect())
             }
@@ -123,4 +132,15 @@ impl<'a> Value<'a> {
 pub(crate) fn decimal_text(unscaled: &[u8], scale: i32) -> String {
     let decimal = BigDecimal::new(BigInt::from_signed_bytes_be(unscaled), scale.into());
     if scale.unsigned_abs() <= 100 { decimal.to_plain_string() } else { decimal.to_string() }
+}
+
+/// Whether the bytes of a decimal read like a number with a decimal point, such as `1.5`. A person
+/// who writes such a string means the number, so the encoder refuses it without [`ESCAPED_DOT`].
+pub(super) fn looks_like_fraction(bytes: &[u8]) -> bool {
+    bytes.contains(&b'.') && !bytes.ends_with(b".") && looks_like_number(bytes)
+}
+
+pub(super) fn looks_like_number(bytes: &[u8]) -> bool {
+    let text = str::from_utf8(bytes).ok().filter(|text| text.len() <= DECIMAL_BYTES_MAX);
+    text.is_some_and(|text| text.parse::<BigDecimal>().is_ok())
 }

@@ -197,6 +197,23 @@ fn json_is_not_written_as_another_avro_value() {
 }
 
 #[test]
+fn a_printed_decimal_is_accepted_even_if_its_bytes_look_like_a_number() {
+    let decimal = r#""logicalType":"decimal","precision":7,"scale":2"#;
+    let bytes = format!(r#"{{"type":"bytes",{decimal}}}"#);
+    let fixed = format!(r#"{{"type":"fixed","name":"F","size":3,{decimal}}}"#);
+    for (schema, text) in
+        [(&bytes, "1."), (&bytes, ".5"), (&bytes, "12"), (&bytes, "1.5"), (&fixed, "1.5")]
+    {
+        let written = text.as_bytes();
+        let (schema, mut out) = (parse(Format::Avro, schema), Vec::new());
+        let printed = schema.to_json(&payload(written), Notation::Standard).unwrap();
+        assert_eq!(serde_json::from_str::<String>(&printed).unwrap(), text);
+        schema.encode_json(&[], &printed, &mut out).expect(text);
+        assert_eq!(out, written);
+    }
+}
+
+#[test]
 fn an_index_that_counts_the_entries_of_maps_finds_its_message_or_is_refused() {
     let text = "syntax = 'proto3'; message O { map<string, int32> m = 1; message Inner {} }";
     let schema = parse(Format::Protobuf, text);
