@@ -47,6 +47,8 @@ services:
     environment:
       CONNECT_BOOTSTRAP_SERVERS: kafka:19092
       CONNECT_REST_ADVERTISED_HOST_NAME: connect
+      # The worker has no login, so the file connectors need this list.
+      CONNECT_KLAMM_FILE_ALLOWED_PATHS: /tmp
       # A connector that names its own converter gets none of these settings, as in Kafka.
       CONNECT_VALUE_CONVERTER: io.confluent.connect.avro.AvroConverter
       CONNECT_VALUE_CONVERTER_SCHEMA_REGISTRY_URL: *registry

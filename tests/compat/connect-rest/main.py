@@ -9,6 +9,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
+import anonymous
 import commands
 import comparison
 import secured
@@ -57,6 +58,8 @@ def main() -> None:
         secured.client_certificates(klamm, cluster, folder("certificates"))
         secured.provided_values(klamm, cluster, folder("secrets"))
         secured.worker_files(klamm, cluster, folder("files"))
+        anonymous.passwords(klamm, cluster, folder("passwords"))
+        anonymous.files(klamm, cluster, folder("hidden-files"))
         comparison.compare(expected.result(), actual)
         if is_long:
             commands.check(klamm, java, theirs, "a b")

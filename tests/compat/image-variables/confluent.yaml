@@ -46,6 +46,7 @@ services:
       CONNECT_STATUS_STORAGE_TOPIC: worker-status
       CONNECT_KEY_CONVERTER: org.apache.kafka.connect.storage.StringConverter
       CONNECT_VALUE_CONVERTER: org.apache.kafka.connect.storage.StringConverter
+      CONNECT_KLAMM_FILE_ALLOWED_PATHS: /tmp
       CONNECT_PLUGIN_PATH: /usr/share/java,/usr/share/confluent-hub-components
       CONNECT_LOG4J_ROOT_LOGLEVEL: WARN
       CONNECT_LOG4J_LOGGERS: org.reflections=ERROR

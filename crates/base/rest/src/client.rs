@@ -13,7 +13,7 @@ use hyper::{HeaderMap, Method, Request, StatusCode, Uri};
 use net::http::{self, Client, ClientOptions, HttpError, Session};
 use net::tls::TlsConnector;
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
 use security::{ConfigMap, Secret};
 use tokio::sync::OnceCell;
 use tokio::time::timeout;
@@ -57,6 +57,11 @@ pub struct RestResponse {
 /// Encodes a name as one segment of a path.
 pub fn path_segment(name: &str) -> String {
     utf8_percent_encode(name, RESERVED).to_string()
+}
+
+/// Decodes one segment of a path.
+pub fn decode_path_segment(segment: &str) -> String {
+    percent_decode_str(segment).decode_utf8_lossy().into_owned()
 }
 
 impl RestClient {

@@ -25,7 +25,7 @@ mod tls;
 mod users;
 
 pub use accept::{accept_connections, new_connections};
-pub use client::{RestClient, RestRequest, RestResponse, path_segment};
+pub use client::{RestClient, RestRequest, RestResponse, decode_path_segment, path_segment};
 pub use connections::{Activity, Busy, Connections};
 pub use error::Error;
 pub use hyper::{Method, StatusCode};

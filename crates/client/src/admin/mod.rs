@@ -15,6 +15,7 @@ mod cluster;
 mod configs;
 mod features;
 mod groups;
+mod machines;
 mod offsets;
 mod partitions;
 mod quorum;
@@ -46,6 +47,7 @@ pub use configs::{
 };
 pub use features::{FeatureMetadata, UpgradeType};
 pub use groups::{ConsumerGroupDescription, GroupListing, GroupType, MemberDescription};
+pub use machines::remote_member;
 pub use offsets::{ListedOffset, OffsetSpec};
 pub use quorum::{QuorumInfo, QuorumReplica, VoterEndpoint};
 pub use quotas::{ClientQuotaEntity, QuotaMatch, QuotaOp};

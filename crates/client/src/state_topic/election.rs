@@ -36,6 +36,8 @@ pub enum Role {
 /// The place of an instance in its group.
 pub struct Standing {
     role: watch::Sender<Role>,
+    /// Whether the last attempt to join has succeeded. It is unset until the first has ended.
+    is_member: watch::Sender<Option<bool>>,
     /// The time before which the coordinator cannot remove the instance.
     lease_end: Mutex<Instant>,
 }
@@ -50,7 +52,11 @@ impl Standing {
     /// An instance that has not joined its group, and is therefore a follower.
     pub fn new() -> Arc<Self> {
         let role = watch::Sender::new(Role::Follower);
-        Arc::new(Self { role, lease_end: Mutex::new(Instant::now()) })
+        Arc::new(Self {
+            role,
+            is_member: watch::Sender::new(None),
+            lease_end: Mutex::new(Instant::now()),
+        })
     }
 
     /// Joins the group; pass the member to [`Self::follow`]. The lease is the shorter of
@@ -74,7 +80,11 @@ impl Standing {
     /// failure to join. The future never completes.
     pub async fn follow(&self, member: &mut Member, report: fn(Result<Role>)) {
         loop {
-            let next = match member.next_event().await {
+            let event = member.next_event().await;
+            if !matches!(event, Ok(MemberEvent::Rebalancing)) {
+                self.is_member.send_replace(Some(matches!(event, Ok(MemberEvent::Assigned(_)))));
+            }
+            let next = match event {
                 Ok(MemberEvent::Assigned(assignment)) if assignment.data == WRITER => Role::Writer,
                 Ok(MemberEvent::Assigned(_) | MemberEvent::Lost) => Role::Follower,
                 Ok(MemberEvent::Rebalancing) => continue,
@@ -94,6 +104,12 @@ impl Standing {
                 sleep(JOIN_BACKOFF).await;
             }
         }
+    }
+
+    /// Waits until [`Self::follow`] has seen the first attempt to join end, and returns whether the
+    /// instance is a member.
+    pub async fn first_join(&self) -> bool {
+        self.is_member.subscribe().wait_for(Option::is_some).await.is_ok_and(|it| *it == Some(true))
     }
 
     /// The current role and its changes.

@@ -5,7 +5,7 @@
 //! Start with [`herder`], which decides which connectors and tasks a worker starts, stops and
 //! restarts. [`config_log`] and [`status`] replay the config topic and the status topic.
 //! [`membership`] tracks a worker's part in the group, and [`assignor`] distributes the connectors
-//! and tasks among the workers.
+//! and tasks among the workers. [`passwords`] decides which values the REST API hides.
 
 #![forbid(unsafe_code)]
 
@@ -14,6 +14,7 @@ pub mod config_log;
 pub mod herder;
 mod job;
 pub mod membership;
+pub mod passwords;
 pub mod protocol;
 mod record_json;
 pub mod status;

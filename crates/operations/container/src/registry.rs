@@ -39,5 +39,10 @@ pub(super) fn properties(environment: &Environment<'_>) -> Result<ConfigMap> {
                 .extend(environment.get(&name).map(|value| (key.to_owned(), value.to_owned())));
         }
     }
+    // Without an address, a registry listens on loopback, where no other container can reach it.
+    if !properties.contains_key("listeners") {
+        let port = properties.get("port").unwrap_or("8081");
+        properties.set("listeners", format!("http://0.0.0.0:{port}"));
+    }
     Ok(properties)
 }

@@ -149,7 +149,9 @@ fn the_variables_of_a_registry_select_it_and_its_service_links_do_not() {
     let links = "SCHEMA_REGISTRY_PORT=tcp://a:8081 SCHEMA_REGISTRY_SERVICE_HOST=a";
     check(links, "role=node");
     let zookeeper = "SCHEMA_REGISTRY_KAFKASTORE_CONNECTION_URL=z:2181 SCHEMA_REGISTRY_OPTS=-Da=b";
-    check(&format!("{links} {zookeeper}"), "role=registry\nkafkastore.connection.url=z:2181\nK");
+    check(&format!("{links} {zookeeper}"), "role=registry\nkafkastore.connection.url=z:2181\nl");
+    check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1", "\nlisteners=http://0.0.0.0:8081\nK");
+    check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1 SCHEMA_REGISTRY_PORT=1", "=http://0.0.0.0:1\n");
     check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1", "role=registry\nkafkastore.bootstrap.servers=a:1\n");
     check("SCHEMA_REGISTRY_KAFKA_BROKERS=a:1 SCHEMA_REGISTRY_KAFKA_SASL_USERS=a", "error: ");
     check("SCHEMA_REGISTRY_HOST_NAME=a KAFKA_NODE_ID=1", "role=node");

@@ -60,11 +60,14 @@ const EXTENSION_KEYS: [&str; 4] = [
 ];
 /// Confluent's example file names it. It only makes the registry store rules.
 const RULE_SET_EXTENSION: &str = ".RuleSetResourceExtension";
+/// The keys that say where clients and other instances reach the registry.
+const ADDRESS_KEYS: [&str; 4] = ["listeners", "port", "host.name", "host.port"];
 
 /// The values of keys that are not set.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Defaults {
-    /// It listens on all addresses, and the brokers must be named.
+    /// The brokers must be named. It listens on all addresses if it has a login, a port or an
+    /// advertised host, and otherwise on 127.0.0.1.
     Confluent,
     /// It listens on 127.0.0.1, and connects to a broker there.
     Local,
@@ -76,6 +79,8 @@ pub struct RegistryConfig {
     pub(crate) properties: ConfigMap,
     /// Each with whether it uses HTTPS.
     pub(crate) listeners: Vec<(Address, bool)>,
+    /// Whether no address is configured, so that only instances on this machine can reach this one.
+    pub(crate) needs_local_group: bool,
     pub(crate) client: Properties,
     pub(crate) topic: String,
     pub(crate) replication_factor: Option<i16>,
@@ -103,8 +108,13 @@ impl RegistryConfig {
         };
         let text = |key, default: &str| properties.get(key).unwrap_or(default).trim().to_owned();
         let factor = |text: &str| text.parse().ok().filter(|it| *it > 0);
+        let has_address = ADDRESS_KEYS.iter().any(|key| properties.contains_key(*key));
+        let has_login = properties.contains_key("klamm.rest.password.file")
+            || text("authentication.method", "NONE").eq_ignore_ascii_case("BASIC");
+        let is_local = defaults == Defaults::Local || !(has_address || has_login);
         Ok(Self {
-            listeners: listeners(&properties, defaults)?,
+            listeners: listeners(&properties, if is_local { "127.0.0.1" } else { "0.0.0.0" })?,
+            needs_local_group: is_local && !has_address,
             client: client_properties(&properties, defaults)?,
             topic: text("kafkastore.topic", "_schemas"),
             replication_factor: read(
@@ -193,7 +203,7 @@ fn split(list: &str) -> impl Iterator<Item = &str> {
 
 fn listeners(
     properties: &ConfigMap,
-    defaults: Defaults,
+    default_host: &str,
 ) -> Result<Vec<(Address, bool)>, StartError> {
     let listener = |url: &str| {
         let (scheme, address) = url.split_once("://")?;
@@ -210,10 +220,7 @@ fn listeners(
         return Ok(listeners);
     }
     let port = read(properties, &["port"], "a port", |text| text.parse().ok())?.unwrap_or(8081);
-    Ok(vec![(
-        Address::new(if defaults == Defaults::Local { "127.0.0.1" } else { "0.0.0.0" }, port),
-        false,
-    )])
+    Ok(vec![(Address::new(default_host, port), false)])
 }
 
 /// An address may start with its protocol. Those of another protocol than the client's are unused.
@@ -275,6 +282,26 @@ mod tests {
                 .map(|it| config.client.get(it).unwrap())
                 .join(" "),
             Err(error) => error.to_string(),
+        }
+    }
+
+    #[test]
+    fn a_registry_listens_on_loopback_unless_it_has_an_address_or_a_login() {
+        for (key, value, host) in [
+            ("debug", "true", "127.0.0.1"),
+            ("authentication.method", "NONE", "127.0.0.1"),
+            ("authentication.method", "basic", "0.0.0.0"),
+            ("klamm.rest.password.file", "users", "0.0.0.0"),
+            ("host.name", "a", "0.0.0.0"),
+            ("host.port", "1", "0.0.0.0"),
+            ("port", "1", "0.0.0.0"),
+            ("listeners", "http://a:1", "a"),
+        ] {
+            let properties = [(key, value), ("kafkastore.bootstrap.servers", "a:1")];
+            let config = RegistryConfig::new(properties.into_iter().collect(), Defaults::Confluent);
+            let config = config.unwrap();
+            assert_eq!(config.listeners[0].0.host, host, "{key}");
+            assert_eq!(config.needs_local_group, host == "127.0.0.1", "{key}");
         }
     }
 

@@ -68,7 +68,8 @@ impl RegistryServer {
     /// Returns when it serves requests.
     ///
     /// # Errors
-    /// When a listener cannot be opened, or the topic cannot be used.
+    /// When a listener cannot be opened, the topic cannot be used, or the other instances of its
+    /// group cannot reach it.
     pub async fn start(
         config: &RegistryConfig,
         environment: Environment,
@@ -102,6 +103,14 @@ impl RegistryServer {
             Self { url, tasks: JoinSet::new(), stopping: CancellationToken::new(), _metrics };
         if config.is_eligible {
             server.stand_for_election(&cluster, config, Arc::clone(&registry))?;
+        }
+        if config.needs_local_group
+            && let Err(error) =
+                election::require_local_group(&cluster, &*transport, config, &registry.standing)
+                    .await
+        {
+            server.stop().await;
+            return Err(error);
         }
         let (watched, stopping) = (Arc::clone(&registry), server.stopping.clone());
         server.tasks.spawn_boxed(async move {

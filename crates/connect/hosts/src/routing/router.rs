@@ -10,7 +10,7 @@ use connect_tasks::host::{ConfigInfos, Host, OffsetStore, PluginInfo, Run};
 use connect_tasks::variables::Resolved;
 use connect_tasks::{LocalHost, WorkerConfig, WorkerMode};
 
-use super::files;
+use super::files::FileRules;
 use super::rules::{Installed, Route, Rules};
 use crate::child;
 use crate::jvm::{JavaUnavailable, Jvms};
@@ -31,6 +31,8 @@ pub struct HostSetup {
     pub offsets: Arc<dyn OffsetStore>,
     /// The advertised host and port.
     pub worker_id: String,
+    /// Whether other machines can create connectors without a login.
+    pub is_open_to_network: bool,
     /// The levels that children follow.
     pub log_levels: WorkerLogLevels,
 }
@@ -39,6 +41,7 @@ pub(super) struct Router {
     pub(super) pool: Arc<Pool>,
     config: WorkerConfig,
     rules: Rules,
+    files: FileRules,
     local: Arc<dyn Host>,
     jvms: Result<Jvms, JavaUnavailable>,
     setup: Setup,
@@ -46,7 +49,8 @@ pub(super) struct Router {
 
 impl Router {
     pub(super) fn new(setup: HostSetup) -> Result<Self> {
-        let HostSetup { config, plugins, offsets, worker_id, log_levels } = setup;
+        let HostSetup { config, plugins, offsets, worker_id, is_open_to_network, log_levels } =
+            setup;
         let environment = child::environment().collect();
         let worker = config.originals().clone();
         let setup = child_setup(&config, worker_id);
@@ -59,7 +63,9 @@ impl Router {
         let has_plugin_path = has_plugin_path || environment.contains_key("CLASSPATH");
         let rules = Rules { built_in: Catalog::new(plugins.clone()), worker, has_plugin_path };
         let local = Arc::new(LocalHost::new(config.clone(), plugins, offsets)?);
-        Ok(Self { pool, config, rules, local, jvms, setup })
+        let catalog = rules.built_in.clone();
+        let files = FileRules { worker: config.clone(), catalog, is_open_to_network };
+        Ok(Self { pool, config, rules, files, local, jvms, setup })
     }
 
     /// A failed scan leaves the built-in plugins usable.
@@ -89,13 +95,13 @@ impl Router {
 
     pub(super) async fn host_of_run(&self, run: &Run) -> Result<Arc<dyn Host>> {
         let (connector, task) = (&run.connector_config, &run.task_config);
-        files::check(&self.config, &self.rules.built_in, connector, task).await?;
+        self.files.check(connector, task).await?;
         self.host_of_connector(connector).await
     }
 
     /// Never uses a child per connector: a user interface validates each name that is typed.
     pub(super) async fn validate(&self, config: &ConfigMap) -> Result<ConfigInfos> {
-        files::check(&self.config, &self.rules.built_in, config, &ConfigMap::default()).await?;
+        self.files.check(config, &ConfigMap::default()).await?;
         let host = self.host(self.route(config).await?, None).await?;
         let mut validation = host.validate(config).await?;
         if validation.error_count > 0 && self.rules.route_without_scan(config) == Ok(None) {

@@ -118,6 +118,11 @@ impl Herder {
         }
     }
 
+    /// The configuration that this worker has read, which is empty for an unknown connector.
+    pub(crate) fn stored_config(&self, name: &str) -> ConfigMap {
+        self.machine().read(|core| core.config().existing_config(name).cloned()).unwrap_or_default()
+    }
+
     pub(super) async fn connector_config(&self, name: &str) -> HerderResult<ConfigMap> {
         let find = || self.machine().read(|core| core.config().existing_config(name).cloned());
         if let Ok(config) = find() {

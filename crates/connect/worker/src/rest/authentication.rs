@@ -19,6 +19,12 @@ const PACKAGE: &str = "org.apache.kafka.connect.rest.basic.auth.extension.";
 const EXTENSION: &str = "BasicAuthSecurityRestExtension";
 const LOGIN_MODULE: &str = "PropertyFileLoginModule";
 
+/// Whether basic authentication is on.
+pub(crate) fn requires_password(config: &WorkerConfig) -> bool {
+    config.optional_string(PASSWORD_FILE).is_some()
+        || !config.list("rest.extension.classes").is_empty()
+}
+
 /// The configured users, or `None` if authentication is off.
 pub(super) fn load_users(config: &WorkerConfig, options: &JavaOptions) -> Result<Option<Users>> {
     let extensions = config.list("rest.extension.classes");
@@ -32,7 +38,7 @@ pub(super) fn load_users(config: &WorkerConfig, options: &JavaOptions) -> Result
     }
     let file = match config.optional_string(PASSWORD_FILE) {
         Some(file) => file.to_owned(),
-        None if extensions.is_empty() => return Ok(None),
+        None if !requires_password(config) => return Ok(None),
         None => jaas_password_file(options)?,
     };
     let users = Users::new(&read_properties(Path::new(&file))?).map(Some);

@@ -103,9 +103,14 @@ impl Listener {
         if self.tls.is_some() { "https" } else { "http" }
     }
 
+    /// Whether a client needs a password or a certificate.
+    pub(super) const fn has_login(&self, requires_password: bool) -> bool {
+        requires_password || self.requires_certificate
+    }
+
     /// A warning if other machines can connect without encryption or authentication.
     pub(super) fn exposure(&self, requires_password: bool) -> Option<String> {
-        let missing = match (self.tls.is_some(), requires_password || self.requires_certificate) {
+        let missing = match (self.tls.is_some(), self.has_login(requires_password)) {
             (true, true) => return None,
             (true, false) => "authentication",
             (false, true) => "HTTPS",
@@ -114,7 +119,7 @@ impl Listener {
         (!self.ip().is_loopback()).then(|| {
             format!(
                 "the REST API at {}://{} is open to the network without {missing}, and its clients \
-                 can use this worker's files and credentials; listen on 127.0.0.1, or use an https \
+                 can use this worker's credentials; listen on 127.0.0.1, or use an https \
                  listener with {PASSWORD_FILE}",
                 self.scheme(),
                 self.address

@@ -12,6 +12,7 @@ mod definition;
 mod headers;
 mod listeners;
 mod loggers;
+mod passwords;
 mod peers;
 mod request;
 mod response;
@@ -23,6 +24,7 @@ mod tests;
 
 pub use adapters::{RestClient, https_acceptor};
 pub(crate) use api::{Api, Services, Startup};
+pub(crate) use authentication::requires_password;
 pub use definition::ConnectorDefinition;
 pub(crate) use listeners::parse_address;
 pub use loggers::LogFilter;

@@ -39,6 +39,8 @@ pub(crate) struct RestServer {
     pub worker_id: String,
     /// The advertised URL, with a trailing slash.
     pub url: String,
+    /// Whether other machines can create connectors without a login.
+    pub is_open_to_network: bool,
     pub warnings: Vec<String>,
     listeners: JoinSet<()>,
     stopping: CancellationToken,
@@ -51,11 +53,19 @@ impl RestServer {
         api: &Api,
         client: RestClient,
     ) -> Result<Self> {
-        let policy = Arc::new(Policy::new(config, client, api.clone())?);
+        let mut policy = Policy::new(config, client, api.clone())?;
         let regular = listeners::listen(transport, config, "listeners").await?;
         let admin = listeners::listen(transport, config, "admin.listeners").await?;
         let (scheme, address) = listeners::advertised(transport, config, &regular).await?;
+        let requires_password = policy.requires_password();
+        let anonymous = || regular.iter().filter(|it| !it.has_login(requires_password));
+        // One such listener is enough, because it may forward a request to another listener.
+        if anonymous().next().is_some() {
+            policy.hide_passwords();
+        }
+        let policy = Arc::new(policy);
         let mut server = Self {
+            is_open_to_network: anonymous().any(|listener| !listener.ip().is_loopback()),
             worker_id: address.to_string(),
             url: format!("{scheme}://{address}/"),
             warnings: policy.warning(config).into_iter().collect(),
@@ -69,8 +79,8 @@ impl RestServer {
         for (listeners, routes) in [(regular, regular_routes), (admin, routes::admin())] {
             let router = routes::finish(routes, api.clone());
             for listener in listeners {
-                server.warnings.extend(listener.exposure(policy.requires_password()));
-                let browsers = BrowserCheck::of(config, &listener, policy.requires_password());
+                server.warnings.extend(listener.exposure(requires_password));
+                let browsers = BrowserCheck::of(config, &listener, requires_password);
                 let (router, policy) = (router.clone(), Arc::clone(&policy));
                 let endpoint = Server {
                     service: Box::new(Service::new(router, listener.scheme(), browsers, policy)),

@@ -32,6 +32,7 @@ use super::api::Api;
 use super::authentication::load_users;
 use super::browsers::BrowserCheck;
 use super::headers::{ResponseHeaders, is_preflight};
+use super::passwords::PasswordFilter;
 use super::peers;
 use super::response::{Owner, RestError, RestResult};
 
@@ -51,6 +52,8 @@ pub(super) struct Service {
 /// The settings, limits and clients that all listeners share.
 pub(super) struct Policy {
     users: Option<Users>,
+    /// `None` if every client has to log in.
+    passwords: Option<PasswordFilter>,
     has_peers: bool,
     headers: ResponseHeaders,
     body_bytes: Semaphore,
@@ -120,12 +123,20 @@ impl Service {
 
     async fn process(&self, head: &Parts, body: Incoming, activity: &Activity) -> RestResult {
         let body = timeout(BODY_TIMEOUT, self.policy.read_body(body, activity)).await;
-        let (body, _reserved) = body.or(Err(StatusCode::REQUEST_TIMEOUT))??;
+        let (mut body, _reserved) = body.or(Err(StatusCode::REQUEST_TIMEOUT))??;
         let _busy = activity.busy();
+        let Some(filter) = &self.policy.passwords else { return self.route(head, body).await };
+        let exchange = in_time(filter.restore(head, &mut body)).await??;
+        let response = self.route(head, body).await?;
+        match exchange {
+            Some(exchange) => in_time(filter.hide(exchange, response)).await?,
+            None => Ok(response),
+        }
+    }
+
+    async fn route(&self, head: &Parts, body: Bytes) -> RestResult {
         let request = Request::from_parts(head.clone(), Body::from(body.clone()));
-        let Ok(Ok(mut response)) = timeout(REQUEST_TIMEOUT, self.router.call(request)).await else {
-            return Err(RestError::new(StatusCode::INTERNAL_SERVER_ERROR, "Request timed out"));
-        };
+        let Ok(mut response) = in_time(self.router.call(request)).await?;
         if let Some(Owner(url)) = response.extensions_mut().remove()
             && let Some(request) = peers::forwarded_request(head, body)
         {
@@ -148,12 +159,17 @@ impl Policy {
     pub(super) fn new(config: &WorkerConfig, client: RestClient, api: Api) -> Result<Self> {
         Ok(Self {
             users: load_users(config, &JavaOptions::of_environment(|name| env::var(name).ok()))?,
+            passwords: None,
             has_peers: config.mode() == WorkerMode::Distributed,
             headers: ResponseHeaders::new(config)?,
             body_bytes: Semaphore::new(ALL_BODIES_BYTES_MAX),
             client,
             api,
         })
+    }
+
+    pub(super) fn hide_passwords(&mut self) {
+        self.passwords = Some(PasswordFilter::new(self.api.clone()));
     }
 
     pub(super) const fn requires_password(&self) -> bool {
@@ -198,6 +214,11 @@ impl Policy {
         let message = format!("The request body is larger than {BODY_BYTES_MAX} bytes");
         Err(RestError::new(StatusCode::PAYLOAD_TOO_LARGE, message))
     }
+}
+
+async fn in_time<T>(step: impl Future<Output = T>) -> RestResult<T> {
+    let timed_out = |_| RestError::new(StatusCode::INTERNAL_SERVER_ERROR, "Request timed out");
+    timeout(REQUEST_TIMEOUT, step).await.map_err(timed_out)
 }
 
 /// Scripts write `/connectors/`, and append paths to URLs that end with a slash.

@@ -1,11 +1,12 @@
-//! The first contact with the Kafka cluster.
+//! The first contact with the Kafka cluster, and with the group of workers.
 
 use std::time::Duration;
 
-use client::admin::ClusterDescription;
+use client::admin::{ClusterDescription, remote_member};
 use client::{Admin, Cluster};
-use connect_api::Result;
+use connect_api::{Error, Result};
 use connect_tasks::{WorkerConfig, connect, kafka_error};
+use net::transport::tcp::{TcpOptions, TcpTransport};
 use tokio::sync::watch;
 use tokio::time::sleep;
 use tracing::{info, warn};
@@ -47,6 +48,24 @@ pub(super) async fn describe(
     let cluster_id = Some(description.cluster_id.clone());
     startup.send_replace(Startup { cluster_id, ..Startup::default() });
     Ok(description)
+}
+
+/// Fails if the group, which the worker must have joined, has a member on another machine.
+pub(super) async fn require_local_group(config: &WorkerConfig) -> Result<()> {
+    let cluster = connect(&config.client_properties("admin"))?;
+    let (transport, group) = (TcpTransport::new(TcpOptions::default()), config.string("group.id"));
+    match remote_member(&cluster, &transport, group, true).await {
+        Ok(Some(host)) => Err(Error::config(format!(
+            "the group {group} has a worker at {host}, which cannot reach this worker on \
+             127.0.0.1; set listeners to an address on the workers' network, and require a \
+             password with klamm.rest.password.file"
+        ))),
+        Ok(None) => Ok(()),
+        Err(error) => {
+            warn!("describe the group {group}: {error}");
+            Ok(())
+        }
+    }
 }
 
 async fn describe_with_retries(

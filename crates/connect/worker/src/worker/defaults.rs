@@ -1,7 +1,11 @@
-//! The defaults with which a distributed worker needs no configuration file.
+//! The defaults that differ from Kafka's: the listener, and those with which a distributed worker
+//! needs no configuration file.
 
 use client::admin::NewTopic;
 use connect_api::ConfigMap;
+use connect_tasks::WorkerConfig;
+
+use crate::rest::requires_password;
 
 /// The REST API of a worker without a configuration.
 pub const DEFAULT_URL: &str = "http://127.0.0.1:8083";
@@ -23,7 +27,6 @@ pub(super) fn add_local(properties: &mut ConfigMap) {
     }
     for (key, value) in [
         ("bootstrap.servers", "127.0.0.1:9092"),
-        ("listeners", DEFAULT_URL),
         ("group.id", DEFAULT_GROUP),
         ("key.converter", JSON_CONVERTER),
         ("value.converter", JSON_CONVERTER),
@@ -31,6 +34,19 @@ pub(super) fn add_local(properties: &mut ConfigMap) {
     ] {
         properties.entry(key.to_owned()).or_insert(value.to_owned());
     }
+}
+
+/// Whether the worker listens at [`DEFAULT_URL`]. Kafka listens on all interfaces by default, which
+/// lets anyone on the network run connectors unless the worker has a login.
+pub(super) fn needs_loopback(config: &WorkerConfig, uses_local_defaults: bool) -> bool {
+    let is_for_network = requires_password(config) || is_advertised(config);
+    !config.is_set("listeners") && (uses_local_defaults || !is_for_network)
+}
+
+/// Whether the configuration says how other workers reach this one.
+pub(super) fn is_advertised(config: &WorkerConfig) -> bool {
+    config.optional_string("rest.advertised.host.name").is_some_and(|host| !host.is_empty())
+        || config.is_set("rest.advertised.port")
 }
 
 pub(super) fn add_replication_factors(properties: &mut ConfigMap, broker_count: usize) {
@@ -46,7 +62,27 @@ pub(super) fn add_replication_factors(properties: &mut ConfigMap, broker_count: 
 
 #[cfg(test)]
 mod tests {
+    use connect_tasks::WorkerMode;
+
     use super::*;
+
+    #[test]
+    fn a_worker_listens_on_loopback_unless_it_has_an_address_or_a_login() {
+        for (key, value, expected) in [
+            ("client.id", "a", [true, true]),
+            ("rest.advertised.host.name", "", [true, true]),
+            ("rest.advertised.host.name", "a", [false, true]),
+            ("rest.advertised.port", "1", [false, true]),
+            ("klamm.rest.password.file", "a", [false, true]),
+            ("rest.extension.classes", "a", [false, true]),
+            ("listeners", "http://:1", [false, false]),
+        ] {
+            let mut properties = ConfigMap::from_iter([(key, value)]);
+            add_local(&mut properties);
+            let config = WorkerConfig::new(WorkerMode::Distributed, properties, &[]).unwrap();
+            assert_eq!([false, true].map(|it| needs_loopback(&config, it)), expected, "{key}");
+        }
+    }
 
     #[test]
     fn defaults_follow_the_group_and_the_cluster_and_replace_nothing() {

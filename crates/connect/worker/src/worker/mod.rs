@@ -51,6 +51,8 @@ pub struct WorkerSetup {
 pub struct Worker {
     config: WorkerConfig,
     uses_local_defaults: bool,
+    /// Whether no address is configured, so that only workers on this machine can reach this one.
+    needs_local_group: bool,
     plugins: Plugins,
     connectors: Vec<ConnectorDefinition>,
     loggers: Arc<Loggers>,
@@ -74,7 +76,12 @@ impl Worker {
         if uses_local_defaults {
             defaults::add_local(&mut properties);
         }
-        let config = parse_config(setup.mode, properties)?;
+        let mut config = parse_config(setup.mode, properties.clone())?;
+        let needs_loopback = defaults::needs_loopback(&config, uses_local_defaults);
+        if needs_loopback {
+            properties.set("listeners", DEFAULT_URL);
+            config = parse_config(setup.mode, properties)?;
+        }
         descriptors::raise_limit();
         let transport = TcpTransport::new(TcpOptions::default());
         let startup = watch::Sender::new(Startup::default());
@@ -85,6 +92,9 @@ impl Worker {
         let worker = Self {
             server: RestServer::start(&transport, &config, &api, client.clone()).await?,
             metrics: metrics::serve(&transport, &config, startup.subscribe()).await?,
+            needs_local_group: setup.mode == WorkerMode::Distributed
+                && needs_loopback
+                && !defaults::is_advertised(&config),
             config,
             uses_local_defaults,
             plugins,
@@ -166,6 +176,7 @@ impl Worker {
             plugins: self.plugins.clone(),
             offsets: open_offset_store(&self.config, drops.clone()).await?,
             worker_id: self.server.worker_id.clone(),
+            is_open_to_network: self.server.is_open_to_network,
             log_levels: Box::new(move || log_filter.levels()),
         })?);
         self.host = Some(Arc::clone(&host));
@@ -196,6 +207,9 @@ impl Worker {
             };
             self.startup.send_modify(|startup| startup.problem = problem);
             tokio::time::sleep(HEALTH_BACKOFF).await;
+        }
+        if self.needs_local_group {
+            cluster::require_local_group(&self.config).await?;
         }
         for ConnectorDefinition { name, config, initial_state } in &self.connectors {
             let created = herder.create_connector(name, config.clone(), *initial_state).await;
