@@ -129,7 +129,7 @@ impl Queue<'_> {
             ticks.tick().await;
             drop(producer.send(self.record(start.elapsed().as_micros().try_into()?)).await?);
         }
-        producer.close().await;
+        producer.close().await?;
         Ok(())
     }
 

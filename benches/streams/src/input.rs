@@ -59,7 +59,7 @@ pub(crate) async fn produce(cluster: &Cluster, kind: &str, numbers: Range<u64>) 
         let check = |result: client::Result<_>| drop(result.map_err(|error| FAILURE.set(error)));
         producer.send_with_callback(record, check).await?;
     }
-    producer.close().await;
+    producer.close().await?;
     FAILURE.get().map_or(Ok(()), |error| Err(error.clone().into()))
 }
 

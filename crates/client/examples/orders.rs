@@ -14,7 +14,7 @@ async fn main() -> Result<()> {
 
     let producer = Producer::builder(&cluster).build()?;
     producer.send_and_wait(Record::new("orders", "two apples").with_key("alice")).await?;
-    producer.close().await;
+    producer.close().await?;
 
     let mut consumer = Consumer::builder(&cluster)
         .group_id("packers")

@@ -36,7 +36,7 @@ async fn produce(workload: &Workload, cluster: &Cluster, value: &[u8]) -> Result
     for _ in 0..workload.records {
         producer.send_with_callback(record.clone(), count).await?;
     }
-    producer.close().await;
+    producer.close().await?;
     let mut volume = Volume::default();
     volume.add(ACKNOWLEDGED.load(Ordering::Relaxed), value.len());
     Ok(volume)

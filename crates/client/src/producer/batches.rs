@@ -23,7 +23,7 @@ use protocol::{Collect, ErrorCode};
 use tokio::time::Instant;
 
 use super::content::Content;
-use super::delivery::{Acknowledgement, Completion, Slot};
+use super::delivery::{Acknowledgement, Completion, Failure, Slot};
 use super::failure;
 use crate::backoff::RetryBackoff;
 use crate::{Error, Result, TopicPartition};
@@ -501,9 +501,13 @@ impl Request {
 }
 
 impl Completed {
-    /// The error and the number of the records, if the batch has failed.
-    pub(super) fn failure(&self) -> Option<(&Error, usize)> {
-        self.result.as_ref().err().map(|error| (error, self.records.len()))
+    pub(super) fn failure(&self) -> Option<Failure> {
+        let error = self.result.as_ref().err()?.clone();
+        Some(Failure {
+            completion: Arc::clone(&self.completion),
+            records: self.records.clone(),
+            error,
+        })
     }
 
     /// Calls the callbacks and wakes the futures of the batch's records.

@@ -5,6 +5,7 @@
 //! - A callback is called exactly once, without any lock held, in the order of the batch.
 //! - A panic in a callback does not affect other records.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::ops::Range;
 use std::panic::{AssertUnwindSafe, catch_unwind};
@@ -14,7 +15,7 @@ use std::task::{Context, Poll, Waker};
 
 use protocol::sync::lock;
 
-use crate::Result;
+use crate::{Error, Result};
 
 /// The position and timestamp of an acknowledged record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -42,6 +43,8 @@ pub struct Delivery {
     slot: Slot,
     /// The index of this future's waker in the completion, once it has been polled.
     waker_index: Option<usize>,
+    /// Whether this future has been polled and has not returned its result yet.
+    is_waiting: bool,
 }
 
 /// Receives the result of a record.
@@ -76,6 +79,20 @@ struct Progress {
     results: Vec<(Range<usize>, Result<Acknowledgement>)>,
     wakers: Vec<Option<Waker>>,
     callbacks: Vec<(Slot, Callback)>,
+    /// The indexes of the records whose failure the application has received, or will receive
+    /// because it is waiting for their results.
+    awaited: BTreeSet<usize>,
+}
+
+/// The failures that the application may not have received, oldest first.
+#[derive(Default)]
+pub(super) struct Failures(Vec<Failure>);
+
+/// The failure of the records with these indexes in the completion.
+pub(super) struct Failure {
+    pub(super) completion: Arc<Completion>,
+    pub(super) records: Range<usize>,
+    pub(super) error: Error,
 }
 
 impl Acknowledgement {
@@ -97,6 +114,9 @@ impl Completion {
         let position = |index| progress.callbacks.partition_point(|(slot, _)| slot.index < index);
         let range = position(records.start)..position(records.end);
         let callbacks: Vec<_> = progress.callbacks.drain(range).collect();
+        if result.is_err() {
+            progress.awaited.extend(callbacks.iter().map(|(slot, _)| slot.index));
+        }
         drop(progress);
         for (slot, callback) in callbacks {
             let result = slot.result(records.start, result);
@@ -110,6 +130,29 @@ impl Completion {
 impl fmt::Debug for Completion {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         formatter.debug_struct("Completion").finish_non_exhaustive()
+    }
+}
+
+impl Failures {
+    /// Adds failures that have been passed to their futures and callbacks.
+    pub(super) fn extend(&mut self, failures: impl Iterator<Item = Failure>) {
+        self.0.extend(failures);
+        self.0.retain(Failure::is_unawaited);
+        // Without a future, a failure stays unawaited, so no later failure can become the first.
+        if let Some(lost) = self.0.iter().position(|it| Arc::strong_count(&it.completion) == 1) {
+            self.0.truncate(lost + 1);
+        }
+    }
+
+    /// Returns the first failure that nobody has awaited, and forgets all failures.
+    pub(super) fn take_first(&mut self) -> Result<()> {
+        self.0.drain(..).find(Failure::is_unawaited).map_or(Ok(()), |failure| Err(failure.error))
+    }
+}
+
+impl Failure {
+    fn is_unawaited(&self) -> bool {
+        lock(&self.completion.0).awaited.range(self.records.clone()).count() < self.records.len()
     }
 }
 
@@ -129,7 +172,7 @@ impl Slot {
 
 impl Delivery {
     pub(super) fn new(completion: &Arc<Completion>, slot: Slot) -> Self {
-        Self { completion: Arc::clone(completion), slot, waker_index: None }
+        Self { completion: Arc::clone(completion), slot, waker_index: None, is_waiting: false }
     }
 }
 
@@ -137,17 +180,29 @@ impl Future for Delivery {
     type Output = Result<RecordMetadata>;
 
     fn poll(self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<Self::Output> {
-        let Self { completion, slot, waker_index } = self.get_mut();
-        let Progress { results, wakers, .. } = &mut *lock(&completion.0);
+        let Self { completion, slot, waker_index, is_waiting } = self.get_mut();
+        let Progress { results, wakers, awaited, .. } = &mut *lock(&completion.0);
         if let Some((records, result)) = results.iter().find(|it| it.0.contains(&slot.index)) {
+            *is_waiting = false;
+            awaited.extend(result.is_err().then_some(slot.index));
             return Poll::Ready(slot.result(records.start, result));
         }
+        *is_waiting = true;
+        awaited.insert(slot.index);
         let index = *waker_index.get_or_insert_with(|| {
             wakers.push(None);
             wakers.len() - 1
         });
         wakers[index] = Some(context.waker().clone());
         Poll::Pending
+    }
+}
+
+impl Drop for Delivery {
+    fn drop(&mut self) {
+        if self.is_waiting {
+            lock(&self.completion.0).awaited.remove(&self.slot.index);
+        }
     }
 }
 

@@ -62,7 +62,7 @@ pub use settings::{DEFAULT_BUFFER_MEMORY, DEFAULT_MAX_REQUEST_SIZE};
 /// let delivery = producer.send(Record::new("orders", "two apples").with_key("alice")).await?;
 /// let written = delivery.await?;
 /// println!("partition {}, offset {}", written.partition, written.offset);
-/// producer.close().await;
+/// producer.close().await?;
 /// # Ok(()) }
 /// ```
 #[derive(Clone)]
@@ -236,17 +236,25 @@ impl Producer {
     }
 
     /// Sends all queued records without lingering, and waits until each has succeeded or failed.
-    /// Failures are reported only by the records' deliveries and callbacks.
     ///
     /// ```no_run
-    /// # async fn example(producer: &klamm_client::Producer) {
-    /// producer.flush().await;
-    /// # }
+    /// # async fn example(producer: &klamm_client::Producer) -> klamm_client::Result<()> {
+    /// producer.flush().await?;
+    /// # Ok(()) }
     /// ```
+    ///
+    /// # Errors
+    /// The first failure, since the previous flush of any clone, of a record that has no callback
+    /// and whose [`Delivery`] nobody has awaited. Kafka's producer reports nothing here.
     ///
     /// # Cancel safety
     /// If this future is dropped, the records are still sent.
-    pub async fn flush(&self) {
+    pub async fn flush(&self) -> Result<()> {
+        self.wait_for_queued().await;
+        self.shared.lock().failures.take_first()
+    }
+
+    async fn wait_for_queued(&self) {
         let flush = self.shared.begin_flush();
         let poll = |pipeline: &mut pipeline::Pipeline| {
             if pipeline.batches.is_flushed(flush) { Poll::Ready(()) } else { Poll::Pending }
@@ -259,24 +267,28 @@ impl Producer {
     /// `delivery.timeout.ms`.
     ///
     /// ```no_run
-    /// # async fn example(producer: klamm_client::Producer) {
-    /// producer.close().await;
-    /// # }
+    /// # async fn example(producer: klamm_client::Producer) -> klamm_client::Result<()> {
+    /// producer.close().await?;
+    /// # Ok(()) }
     /// ```
+    ///
+    /// # Errors
+    /// As [`flush`](Self::flush). The producer is closed in any case.
     ///
     /// # Cancel safety
     /// If this future is dropped, the producer continues to send its queued records, and `close`
     /// can be called again.
-    pub async fn close(&self) {
+    pub async fn close(&self) -> Result<()> {
         self.shared.lock().pipeline.begin_close();
         self.end_open_transaction().await;
-        self.flush().await;
+        self.wait_for_queued().await;
         self.shared.close();
         self.tasks.sender.abort();
         let telemetry = lock(&self.tasks.telemetry).take();
         if let Some(telemetry) = telemetry {
             telemetry.close().await;
         }
+        self.shared.lock().failures.take_first()
     }
 
     /// The number of partitions of a topic. As in [`send`](Self::send), this waits for the topic

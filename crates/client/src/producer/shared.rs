@@ -20,7 +20,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use super::batches::{Completed, Entry};
 use super::buffer::{Buffer, Reservation};
 use super::compression::CompressionRatio;
-use super::delivery::{Completion, Slot};
+use super::delivery::{Completion, Failures, Slot};
 use super::metrics::{ProducerMetrics, TopicMetrics};
 use super::partitioner::Partitioner;
 use super::pipeline::Pipeline;
@@ -45,6 +45,7 @@ pub(super) struct State {
     pub(super) pipeline: Pipeline,
     pub(super) topics: BTreeMap<Arc<str>, TopicState>,
     pub(super) counts: Counts,
+    pub(super) failures: Failures,
     pub(super) on_warning: Arc<dyn Fn(&str) + Send + Sync>,
 }
 
@@ -76,6 +77,7 @@ impl Shared {
             pipeline: Pipeline::new(settings.rules.clone(), Instant::now()),
             topics: BTreeMap::new(),
             counts: Counts::default(),
+            failures: Failures::default(),
             on_warning: Arc::new(|warning| tracing::warn!("{warning}")),
         };
         Self {
@@ -196,16 +198,19 @@ impl Shared {
         self.buffer.release(completed.iter().map(|batch| batch.buffer_bytes).sum());
         self.note_failures(completed);
         completed.iter().for_each(Completed::report);
-        let batches = &mut self.lock().pipeline.batches;
-        completed.iter().for_each(|batch| batches.forget(batch));
+        let mut state = self.lock();
+        if completed.iter().any(|batch| batch.result.is_err()) {
+            state.failures.extend(completed.iter().filter_map(Completed::failure));
+        }
+        completed.iter().for_each(|batch| state.pipeline.batches.forget(batch));
     }
 
     /// The application may have dropped the futures of the records. It learns of a failure in a
     /// transaction at the commit.
     fn note_failures(&self, completed: &[Completed]) {
         let failures = || completed.iter().filter_map(Completed::failure);
-        let Some((error, _)) = failures().next() else { return };
-        let count: usize = failures().map(|(_, count)| count).sum();
+        let Some(error) = failures().next().map(|failure| failure.error) else { return };
+        let count: usize = failures().map(|failure| failure.records.len()).sum();
         self.lock().counts.failed_record_count += count as u64;
         if self.settings.transactional_id.is_none() {
             tracing::warn!("Failed to send {count} record(s): {error}");

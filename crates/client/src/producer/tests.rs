@@ -161,7 +161,7 @@ async fn an_idempotent_producer_writes_once_and_in_order_when_responses_are_lost
         };
         producer.send_with_callback(record(number), callback).await.unwrap();
     }
-    producer.close().await;
+    producer.close().await.unwrap();
     assert!(log.lock().unwrap().numbers.iter().copied().eq(0..20));
     assert!(offsets.lock().unwrap().iter().copied().eq(0..20));
     assert_eq!(producer.send(record(20)).await.unwrap_err().kind(), ErrorKind::Closed);
@@ -245,7 +245,7 @@ async fn a_full_buffer_is_sent_without_lingering() {
     for number in 0..20 {
         producer.send(record(number)).await.unwrap();
     }
-    producer.flush().await;
+    producer.flush().await.unwrap();
     assert_eq!(producer.shared.buffer.free_bytes(), 200);
 }
 
@@ -309,7 +309,7 @@ async fn a_record_that_is_not_queued_prevents_the_commit() {
 async fn closing_aborts_the_open_transaction() {
     let (producer, ends) = in_transaction(0).await;
     let unsent = producer.send(record(2)).await.unwrap();
-    net::spawn(async move { producer.close().await }).await.unwrap();
+    net::spawn(async move { producer.close().await }).await.unwrap().unwrap_err();
     assert!(unsent.await.unwrap_err().is_abortable());
     assert_eq!(*ends.lock().unwrap(), [false]);
 }
@@ -369,4 +369,33 @@ fn the_guides_for_applications_show_code_that_is_compiled() {
         let block = guide.split("```").find_map(|it| it.strip_prefix("rust\n")).unwrap();
         assert!(source.replace("//! ", "").contains(block), "{block}");
     }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_flush_and_a_close_return_a_failure_that_nobody_has_awaited() {
+    let code = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    let producer = producer(&[], move |request| respond(request, code, -1)).await;
+    let flush = async || producer.flush().await.map_err(|error| error.code());
+    producer.send_and_wait(record(1)).await.unwrap_err();
+    producer.send_with_callback(record(2), drop).await.unwrap();
+    let awaited = net::spawn(producer.send(record(3)).await.unwrap());
+    assert_eq!(flush().await, Ok(()));
+    awaited.await.unwrap().unwrap_err();
+
+    // The two records share a batch, and only one is awaited.
+    producer.send(record(4)).await.unwrap();
+    producer.send_and_wait(record(5)).await.unwrap_err();
+    assert_eq!([flush().await, flush().await], [Err(Some(code)), Ok(())]);
+
+    let abandoned = producer.send(record(6)).await.unwrap();
+    timeout(Duration::ZERO, abandoned).await.unwrap_err();
+    assert_eq!(producer.close().await.unwrap_err().code(), Some(code));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_records_of_an_aborted_transaction_fail_no_flush() {
+    let (producer, _) = in_transaction(0).await;
+    producer.send(record(2)).await.unwrap();
+    producer.abort_transaction().await.unwrap();
+    producer.flush().await.unwrap();
 }

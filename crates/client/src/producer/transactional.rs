@@ -9,6 +9,7 @@ use std::task::Poll;
 use tokio::time::timeout_at;
 
 use super::Producer;
+use super::delivery::Failures;
 use super::pipeline::Pipeline;
 use super::transaction::Offsets;
 use crate::group::{MemberSettings, TopicIds};
@@ -159,7 +160,10 @@ impl Producer {
     /// # Cancel safety
     /// If this future is dropped, the abort continues. Call it again for the result.
     pub async fn abort_transaction(&self) -> Result<()> {
-        self.run("EndTxn(false)", |pipeline| pipeline.end_transaction(false)).await
+        self.run("EndTxn(false)", |pipeline| pipeline.end_transaction(false)).await?;
+        // The application has given up the transaction's records, so their failures are no loss.
+        self.shared.lock().failures = Failures::default();
+        Ok(())
     }
 
     /// Completes a commit that has begun, or else aborts. If that fails, the coordinator aborts the

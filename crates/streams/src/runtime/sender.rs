@@ -77,7 +77,8 @@ impl Sender {
     /// Waits until every record, including dead letters, is acknowledged or skipped.
     pub(super) async fn flush(&mut self) -> Result<(), Fault> {
         loop {
-            self.producer.flush().await;
+            // Each record has a callback, which reports a failure as a rejection.
+            let _ = self.producer.flush().await;
             if self.rejections.is_empty() {
                 return Ok(());
             }
@@ -158,7 +159,7 @@ impl Sender {
         };
         // An earlier rejection may be the cause.
         if is_invalid_record(&rejection.error) {
-            self.producer.flush().await;
+            let _ = self.producer.flush().await;
         }
         self.handle_rejections().await?;
         self.handle(rejection).await

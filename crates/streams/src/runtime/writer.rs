@@ -155,7 +155,7 @@ impl Writer {
         };
         // An open transaction would hold up the next owners of the tasks until it times out.
         if self.shared.settings.is_exactly_once && matches!(result, Err(Fault::Fatal(_))) {
-            self.producer.close().await;
+            let _ = self.producer.close().await;
         }
         result
     }

@@ -94,7 +94,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         })?;
         match (sent, closed) {
             (Err(signal), _) | (_, Err(signal)) => Ok(signal.exit_code().into()),
-            (Ok(sent), Ok(())) => sent.map(|()| ExitCode::from(u8::from(refused > 0))),
+            (Ok(sent), Ok(closed)) => {
+                sent.and(closed.map_err(Into::into)).map(|()| ExitCode::from(u8::from(refused > 0)))
+            }
         }
     })
 }

@@ -72,7 +72,7 @@ fn only_the_records_and_offsets_of_committed_transactions_are_visible() {
                     _ => producer.commit_transaction().await.unwrap(),
                 }
             }
-            producer.close().await;
+            producer.close().await.unwrap();
         });
         assert_eq!(stage.committed(2), ["first", "last"]);
         let row = |table: String, start: &str| -> Vec<String> {

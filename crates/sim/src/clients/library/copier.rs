@@ -76,7 +76,7 @@ impl<'a> Member<'a> {
                 self.copy(&records).await?;
             }
         }
-        self.producer.close().await;
+        self.producer.close().await?;
         self.consumer.close().await
     }
 

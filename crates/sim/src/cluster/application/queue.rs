@@ -141,14 +141,15 @@ impl Queue {
             Err(error) = self.produce(&producer) => return Err(error.into()),
             ended = faults => ended?,
         }
-        producer.flush().await;
+        // A fault may fail a record.
+        let _ = producer.flush().await;
         timeout(CATCH_UP, until_no_lag(&admin)).await.map_err(|_| "the lag does not end")?;
         sleep(CALM).await;
         let calm_since = Instant::now();
         if let Ok(Err(error)) = timeout(10 * SECOND, self.produce(&producer)).await {
             return Err(error.into());
         }
-        producer.close().await;
+        let _ = producer.close().await;
         timeout(CATCH_UP, until_no_lag(&admin)).await.map_err(|_| "the lag does not end")?;
         // A worker may still have a job whose lock was lost.
         sleep(5 * SECOND).await;

@@ -114,7 +114,8 @@ impl Sending {
     /// Waits until all that is queued is acknowledged or has failed.
     pub(super) async fn close(self) {
         if let Some((_, producer)) = self.producer {
-            producer.close().await;
+            // Each record has a callback or is awaited, so its failure is reported already.
+            let _ = producer.close().await;
         }
     }
 

@@ -79,7 +79,7 @@ async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) 
     }
     let summary = Summary::of(latencies);
     out.rows([summary.object()], || summary.text())?;
-    producer.close().await;
+    producer.close().await?;
     Ok(consumer.close().await?)
 }
 

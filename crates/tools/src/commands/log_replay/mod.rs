@@ -139,7 +139,7 @@ async fn produce(
             queued.with_context(|| format!("produce the record of offset {offset}"))?;
         }
     }
-    producer.close().await;
+    producer.close().await?;
     match failure.get() {
         Some(failure) => bail!("{failure}; other records may have been produced"),
         None => Ok(()),

@@ -165,16 +165,16 @@ async fn produce(
     let sent = send_all(&plan, &sender, &mut payloads, &arrivals).await;
     if sent.is_err() {
         // Aborts the transaction, so that it does not block consumers until its timeout.
-        sender.producer.close().await;
+        sender.producer.close().await?;
         return sent;
     }
-    sender.producer.flush().await;
+    sender.producer.flush().await?;
     print_totals(&totals, out)?;
     if plan.with_metrics {
         let client_id = properties.get("client.id").unwrap_or(CLIENT_ID);
         metrics_table::print(&sender.producer.metrics().list(), client_id, out)?;
     }
-    sender.producer.close().await;
+    sender.producer.close().await?;
     Ok(())
 }
 

@@ -60,7 +60,7 @@ async fn produce(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     };
     if let Some((_, producer)) = sending.producer {
         // Records that are not acknowledged are reported as errors.
-        producer.close().await;
+        producer.close().await?;
     }
     out.print_json(events::shutdown_complete())?;
     let elapsed_ms = system::wall_ms() - start_ms;

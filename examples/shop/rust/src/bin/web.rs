@@ -41,7 +41,7 @@ async fn main() -> Result<()> {
     axum::serve(listener, visits)
         .with_graceful_shutdown(stopped)
         .await?;
-    producer.close().await;
+    producer.close().await?;
     Ok(())
 }
 

@@ -184,7 +184,7 @@ impl Run {
             }
             if !is_last && happens(random, 35) {
                 // An abort discards the records that are still queued.
-                producer.flush().await;
+                let _ = producer.flush().await;
                 return Ok(false);
             }
             self.ledger.borrow_mut().request_commit(id);
