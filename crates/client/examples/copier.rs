@@ -4,7 +4,7 @@
 
 use std::time::Duration;
 
-use klamm_client::consumer::{IsolationLevel, OffsetReset, SeekTo};
+use klamm_client::consumer::{OffsetReset, SeekTo};
 use klamm_client::{Cluster, Consumer, ConsumerRecord, Producer, Record, Result};
 
 #[tokio::main(flavor = "current_thread")]
@@ -22,7 +22,6 @@ async fn main() -> Result<()> {
         .group_instance_id(&instance)
         .enable_auto_commit(false)
         .auto_offset_reset(OffsetReset::Earliest)
-        .isolation_level(IsolationLevel::ReadCommitted)
         .build()?;
     consumer.subscribe(["input"])?;
 

@@ -96,6 +96,15 @@ impl Properties {
         self.values.entry(name.to_owned()).or_insert(value);
     }
 
+    /// Returns a copy in which the properties that are not set have these values. Unlike with a
+    /// clone, a read of the copy also counts for the original's [`Self::unread`].
+    #[must_use]
+    pub fn with_defaults(&self, defaults: &[(&str, &str)]) -> Self {
+        let mut copy = Self { values: self.values.clone(), read: Arc::clone(&self.read) };
+        defaults.iter().for_each(|(name, value)| copy.set_default(name, *value));
+        copy
+    }
+
     /// The value; none if it was not given.
     pub fn get(&self, name: &str) -> Option<&str> {
         let value = self.values.get(name)?;

@@ -60,13 +60,14 @@ pub(crate) fn run_beside<T>(work: impl Future<Output = Result<T>>) -> Result<T> 
     runtime.context("start runtime")?.block_on(work)
 }
 
-/// Creates a consumer that warns on standard error when it loses a position.
+/// Creates a consumer with Kafka's defaults. It warns on standard error when it loses a position.
 pub(crate) fn consumer(
     cluster: &Cluster,
     properties: &Properties,
 ) -> client::Result<client::Consumer> {
     terminal::logging::install_warnings(&["klamm_client::reader", "klamm_client::group::offsets"]);
-    client::Consumer::new(cluster, properties)
+    let defaults = [("auto.offset.reset", "latest"), ("isolation.level", "read_uncommitted")];
+    client::Consumer::new(cluster, &properties.with_defaults(&defaults))
 }
 
 /// A share consumer whose failed acknowledgements are printed as warnings.

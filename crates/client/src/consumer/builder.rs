@@ -128,7 +128,9 @@ impl ConsumerBuilder {
         self.milliseconds("auto.commit.interval.ms", interval)
     }
 
-    /// `auto.offset.reset`. The default is [`OffsetReset::Latest`].
+    /// `auto.offset.reset`. Without it, a partition that has no committed offset starts at its end,
+    /// unless it was created while the consumer runs. Such a partition starts at its beginning, and
+    /// so does a partition whose position was deleted by retention or with its topic.
     pub fn auto_offset_reset(self, reset: OffsetReset) -> Self {
         let value = match reset {
             OffsetReset::Earliest => "earliest".to_owned(),
@@ -141,7 +143,7 @@ impl ConsumerBuilder {
         self.property("auto.offset.reset", value)
     }
 
-    /// `isolation.level`. The default is [`IsolationLevel::ReadUncommitted`].
+    /// `isolation.level`. The default is [`IsolationLevel::ReadCommitted`].
     pub fn isolation_level(self, level: IsolationLevel) -> Self {
         let value = match level {
             IsolationLevel::ReadUncommitted => "read_uncommitted",

@@ -12,6 +12,7 @@
 //! - All state lives in the consumer and none in its futures, so dropping one loses nothing.
 
 mod builder;
+mod census;
 mod commits;
 mod committer;
 mod listener;
@@ -48,6 +49,7 @@ use crate::reader::Reader;
 use crate::record::{ConsumerRecord, TopicPartition};
 use crate::telemetry::Telemetry;
 use crate::topics::validate_name;
+use census::Census;
 use pattern::TopicPattern;
 use rebalance::Group;
 use settings::Settings;
@@ -108,6 +110,8 @@ pub struct Consumer {
     group: Option<Group>,
     /// The subscription, if the client matches topic names.
     pattern: Option<TopicPattern>,
+    /// None if `auto.offset.reset` is set.
+    census: Option<Census>,
     /// The request for the committed offsets of new partitions, if one is in flight.
     initializing: JoinSet<Result<(Offsets, TopicIds)>>,
     /// Whether partitions may be waiting for that request.
@@ -154,6 +158,7 @@ impl Consumer {
             cluster: cluster.clone(),
             reader: Reader::new(cluster, settings.reader.clone()),
             group: settings.group.clone().map(|group| Group::new(cluster, group)),
+            census: settings.reader.rules.is_reset_unset.then(|| Census::new(cluster)),
             settings,
             pattern: None,
             initializing: JoinSet::new(),
@@ -186,6 +191,7 @@ impl Consumer {
         let topics: BTreeSet<String> = topics.into_iter().map(Into::into).collect_set();
         topics.iter().try_for_each(|topic| validate_name(topic))?;
         self.prepare_subscription(self.settings.creates_topics)?;
+        self.census.iter_mut().for_each(|census| census.list(&topics));
         self.set_subscription(topics, None);
         Ok(())
     }
@@ -212,6 +218,7 @@ impl Consumer {
             return self.subscribe_matching(move |topic| regex.is_match(topic));
         }
         self.prepare_subscription(false)?;
+        self.census.iter_mut().for_each(Census::list_all);
         self.set_subscription(BTreeSet::new(), Some(pattern.to_owned()));
         Ok(())
     }
@@ -234,6 +241,7 @@ impl Consumer {
         matches: impl Fn(&str) -> bool + Send + Sync + 'static,
     ) -> Result<()> {
         self.prepare_subscription(false)?;
+        self.census.iter_mut().for_each(Census::list_all);
         self.pattern = Some(TopicPattern::new(&self.cluster, &self.settings, Arc::new(matches)));
         Ok(())
     }

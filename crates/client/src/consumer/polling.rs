@@ -123,7 +123,8 @@ impl Consumer {
         records: &mut Vec<ConsumerRecord>,
         now: Instant,
     ) -> Poll<Result<()>> {
-        if std::mem::take(&mut self.needs_initializing) {
+        if self.needs_initializing && self.poll_census(context) {
+            self.needs_initializing = false;
             let partitions = self.reader.positions.uninitialized();
             match self.group.as_ref().filter(|_| !partitions.is_empty()) {
                 Some(group) => {
@@ -150,6 +151,21 @@ impl Consumer {
             );
         }
         polled
+    }
+
+    /// Tells the reader which partitions are new, and returns whether that is known yet.
+    fn poll_census(&mut self, context: &mut Context<'_>) -> bool {
+        let (Some(census), positions) = (&mut self.census, &mut self.reader.positions) else {
+            return true;
+        };
+        census.list(positions.partitions().map(|partition| &partition.topic));
+        if !census.poll_listed(context) {
+            return false;
+        }
+        for partition in positions.uninitialized().iter().filter(|it| census.has_appeared(it)) {
+            positions.mark_as_new(partition);
+        }
+        true
     }
 
     /// Updates the subscription if the topics that match its pattern were listed again.

@@ -1,5 +1,7 @@
 //! The properties of Kafka's consumer.
 //!
+//! Unlike in Kafka, the default of `isolation.level` is `read_committed`, as in librdkafka.
+//!
 //! Not the job of this module: the connection's properties.
 
 use std::time::Duration;
@@ -77,6 +79,7 @@ fn reader(properties: &Properties, cluster: &Cluster) -> Result<ReaderSettings, 
     Ok(ReaderSettings {
         rules: Rules {
             reset: offset_reset(properties)?,
+            is_reset_unset: properties.get("auto.offset.reset").is_none(),
             metadata_age_max: metadata_age_max.unwrap_or_else(|| cluster.metadata_max_age()),
             backoff: RetryBackoff::read(properties, cluster)?,
         },
@@ -144,8 +147,8 @@ fn offset_reset(properties: &Properties) -> Result<Option<Lookup>, PropertyError
 fn is_read_committed(properties: &Properties) -> Result<bool, PropertyError> {
     let name = "isolation.level";
     match properties.get(name) {
-        None | Some("read_uncommitted") => Ok(false),
-        Some("read_committed") => Ok(true),
+        Some("read_uncommitted") => Ok(false),
+        None | Some("read_committed") => Ok(true),
         Some(value) => {
             let reason = "String must be one of: read_committed, read_uncommitted";
             Err(invalid(name, value, reason))

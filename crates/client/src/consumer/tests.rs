@@ -716,3 +716,42 @@ async fn a_topic_that_the_metadata_omits_keeps_its_offset() {
     });
     assert_eq!(read.await, Read::Fetch(TOPIC_ID, 7));
 }
+
+#[tokio::test(start_paused = true)]
+async fn by_default_only_committed_records_are_read_and_a_new_partition_from_its_start() {
+    const LATEST: i64 = -1;
+    const EARLIEST: i64 = -2;
+    let explicit = [("auto.offset.reset", "latest"), ("isolation.level", "read_uncommitted")];
+    for (properties, isolation, start) in [(&[][..], 1, EARLIEST), (&explicit[..], 0, LATEST)] {
+        let (mock, (lookups, mut received)) = (MockCluster::new(), mpsc::unbounded_channel());
+        let (defaults, mut partition_count) = (mock.clone(), 1);
+        let node = mock.add_scripted_node(1, move |request| {
+            if let RequestBody::ListOffsets(request) = request {
+                for it in &request.topics[0].partitions {
+                    let _ =
+                        lookups.send((it.partition_index, it.timestamp, request.isolation_level));
+                }
+                partition_count = 2;
+                return Reaction::HangUp;
+            }
+            let Some(ResponseBody::Metadata(mut response)) = defaults.default_response(request)
+            else {
+                return Reaction::Default;
+            };
+            response.topics.iter_mut().for_each(|it| it.partitions.truncate(partition_count));
+            Reaction::Answer(ResponseBody::Metadata(response))
+        });
+        node.await;
+        let properties = properties.iter().copied().collect();
+        let mut consumer = Consumer::new(&mock.connect().await, &properties).unwrap();
+        consumer.assign([partition()]).unwrap();
+        assert_eq!(poll_until(&mut consumer, received.recv()).await, Some((0, LATEST, isolation)));
+        consumer.assign([TopicPartition::new("topic", 1)]).unwrap();
+        let lookup = loop {
+            if let Some(lookup @ (1, ..)) = poll_until(&mut consumer, received.recv()).await {
+                break lookup;
+            }
+        };
+        assert_eq!(lookup, (1, start, isolation));
+    }
+}

@@ -33,6 +33,8 @@ const DEPOSED_TIME_MAX: Duration = Duration::from_secs(60);
 pub(crate) struct Rules {
     /// `auto.offset.reset`; none makes a missing position an error.
     pub(crate) reset: Option<Lookup>,
+    /// Whether `reset` is only the default, which must not skip the records of a running consumer.
+    pub(crate) is_reset_unset: bool,
     pub(crate) metadata_age_max: Duration,
     pub(crate) backoff: RetryBackoff,
 }
@@ -44,6 +46,10 @@ pub(super) struct PartitionState {
     pub(super) is_paused: bool,
     /// [`Rules::reset`], unless the partition has its own policy.
     pub(super) reset: Option<Lookup>,
+    /// [`Rules::is_reset_unset`], unless the partition has its own policy.
+    pub(super) is_reset_unset: bool,
+    /// The position that was out of range, while the log start is looked up to replace it.
+    lost_offset: Option<i64>,
     /// The topic that the position belongs to; zero while it is unknown.
     pub(super) topic_id: Uuid,
     /// The leader epoch in which the position was last validated, or -1.
@@ -79,11 +85,18 @@ pub(super) enum Stage {
 }
 
 impl PartitionState {
-    pub(super) const fn new(stage: Stage, reset: Option<Lookup>, now: Instant) -> Self {
+    pub(super) const fn new(
+        stage: Stage,
+        reset: Option<Lookup>,
+        is_reset_unset: bool,
+        now: Instant,
+    ) -> Self {
         Self {
             stage,
             is_paused: false,
             reset,
+            is_reset_unset,
+            lost_offset: None,
             topic_id: Uuid::ZERO,
             leader_epoch: -1,
             request: None,
@@ -100,7 +113,27 @@ impl PartitionState {
 
     /// Discards the buffer and the request in flight.
     pub(super) fn restart(&mut self, stage: Stage, now: Instant) {
-        *self = Self { is_paused: self.is_paused, ..Self::new(stage, self.reset, now) };
+        *self = Self {
+            is_paused: self.is_paused,
+            ..Self::new(stage, self.reset, self.is_reset_unset, now)
+        };
+    }
+
+    /// Notes that all records of the partition were written while the consumer runs.
+    pub(super) const fn mark_as_new(&mut self) {
+        if self.is_reset_unset {
+            self.reset = Some(Lookup::Beginning);
+        }
+    }
+
+    /// Replaces a position that is not in the log. By default, a position that retention has passed
+    /// continues at the log start.
+    pub(super) fn reset_position(&mut self) {
+        self.lost_offset = self.offset().filter(|_| self.is_reset_unset);
+        self.stage = match self.lost_offset {
+            Some(_) => Stage::Started(Start::Lookup(Lookup::Beginning)),
+            None => self.reset_stage(),
+        };
     }
 
     /// The stage of the partition when it has no valid position.
@@ -143,6 +176,7 @@ impl PartitionState {
         let is_recreated = !self.topic_id.is_zero();
         if is_recreated {
             warn!("The topic of partition {partition} was deleted and recreated, resetting offset");
+            self.mark_as_new();
             self.restart(self.reset_stage(), now);
         }
         self.topic_id = topic_id;
@@ -238,7 +272,10 @@ impl PartitionState {
     pub(super) fn on_offset(&mut self, part: &RequestPart, found: Position) -> Result<bool> {
         let partition = &part.partition;
         self.deposed_since = None;
+        let is_beyond_end = self.lost_offset.take().is_some_and(|lost| lost >= found.offset);
         self.stage = match part.start {
+            // Retention has not passed the position, and the log start would repeat all records.
+            Start::Lookup(_) if is_beyond_end => Stage::Started(Start::Lookup(Lookup::End)),
             // No record is as recent as the timestamp.
             Start::Lookup(_) if found.offset < 0 => Stage::Started(Start::Lookup(Lookup::End)),
             Start::Lookup(lookup) => {
@@ -256,7 +293,8 @@ impl PartitionState {
                     "Truncation detected for partition {partition} at offset {offset}, resetting \
                      offset"
                 );
-                self.reset_stage()
+                self.reset_position();
+                self.stage
             }
             // The leader lacks the position's epoch, and has older records beyond the position.
             // Either they replace those that were read, or compaction has removed the epoch.

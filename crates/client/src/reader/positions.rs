@@ -94,7 +94,8 @@ impl Positions {
         let topics = partitions.iter().map(|partition| &partition.topic).collect_set();
         self.topics.retain(|name, _| topics.contains(name));
         for partition in partitions {
-            let state = || PartitionState::new(Stage::Uninitialized, self.rules.reset, now);
+            let Rules { reset, is_reset_unset, .. } = self.rules;
+            let state = || PartitionState::new(Stage::Uninitialized, reset, is_reset_unset, now);
             self.partitions.entry(partition.clone()).or_insert_with(state);
         }
         self.metadata.due = None;
@@ -158,8 +159,13 @@ impl Positions {
     /// Replaces the reset policy of a partition, if it is assigned.
     pub(crate) fn set_reset(&mut self, partition: &TopicPartition, reset: Option<Lookup>) {
         if let Some(state) = self.partitions.get_mut(partition) {
-            state.reset = reset;
+            (state.reset, state.is_reset_unset) = (reset, false);
         }
+    }
+
+    /// Notes that a partition was created while the consumer runs, if it is assigned.
+    pub(crate) fn mark_as_new(&mut self, partition: &TopicPartition) {
+        self.partitions.get_mut(partition).into_iter().for_each(PartitionState::mark_as_new);
     }
 
     /// Pauses or resumes a partition, if it is assigned. It keeps its buffered records.
@@ -468,7 +474,7 @@ impl Positions {
                 ErrorCode::OFFSET_OUT_OF_RANGE if is_follower => continue,
                 ErrorCode::OFFSET_OUT_OF_RANGE if state.reset.is_some() => {
                     tracing::warn!("{}, resetting offset", failure_of(code, &part));
-                    state.stage = state.reset_stage();
+                    state.reset_position();
                     self.reset_count += 1;
                     continue;
                 }

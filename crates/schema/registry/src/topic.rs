@@ -74,6 +74,8 @@ impl Topic {
         let id = retry_until(deadline, || prepare(&admin, config)).await.map_err(failed)??;
         let mut properties = config.client.clone();
         properties.extend([("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")]);
+        // The replay waits for the high watermark, which an open transaction must not delay.
+        properties.set_default("isolation.level", "read_uncommitted");
         let consumer = Consumer::new(cluster, &properties).map_err(failed)?;
         let (partition, state) = (TopicPartition::new(&config.topic, 0), Arc::<State>::default());
         let follower = TopicFollower::start(

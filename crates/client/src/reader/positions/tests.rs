@@ -62,9 +62,14 @@ fn offset(offset: i64, leader_epoch: i32) -> Result<ResponsePart, ErrorCode> {
 impl Scene {
     /// Partitions from 0 on, each led by node 1 in epoch 3.
     fn new(reset: Option<Lookup>, count: i32) -> Self {
+        Self::with_reset(reset, false, count)
+    }
+
+    fn with_reset(reset: Option<Lookup>, is_reset_unset: bool, count: i32) -> Self {
         let mut scene = Self {
             positions: Positions::new(Rules {
                 reset,
+                is_reset_unset,
                 metadata_age_max: Duration::from_secs(300),
                 backoff: RetryBackoff::EXACT,
             }),
@@ -366,6 +371,29 @@ fn an_offset_that_is_gone_is_replaced_by_the_reset_rule_or_an_error() {
     // It is not given up.
     scene.sleep();
     assert_eq!(scene.request().kind, Kind::Fetch);
+}
+
+#[test]
+fn by_default_a_position_that_retention_has_passed_continues_at_the_log_start() {
+    let out_of_range = |is_reset_unset| {
+        let mut scene = Scene::with_reset(Some(Lookup::End), is_reset_unset, 1);
+        scene.seek(0, 10);
+        scene.respond_to_next(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
+        scene
+    };
+    assert_eq!(out_of_range(false).request().parts[0].start, Start::Lookup(Lookup::End));
+    let retained = Start::At(Position { offset: 11, leader_epoch: 3 });
+    for (log_start, expected) in [(11, retained), (10, Start::Lookup(Lookup::End))] {
+        let mut scene = out_of_range(true);
+        let lookup = scene.request();
+        assert_eq!(lookup.parts[0].start, Start::Lookup(Lookup::Beginning));
+        scene.respond(lookup, offset(log_start, 3));
+        assert_eq!(scene.request().parts[0].start, expected);
+    }
+    let mut scene = out_of_range(true);
+    scene.respond_to_next(offset(11, 3));
+    scene.know(topic(NEW, &[(0, 1, 3)]));
+    assert_eq!(scene.request().parts[0].start, Start::Lookup(Lookup::Beginning));
 }
 
 #[test]

@@ -120,7 +120,12 @@ async fn owners_by_content(
     if pending.is_empty() {
         return Ok(owners);
     }
-    let properties = [("max.partition.fetch.bytes", "4096"), ("auto.offset.reset", "earliest")];
+    let properties = [
+        ("max.partition.fetch.bytes", "4096"),
+        ("auto.offset.reset", "earliest"),
+        // An open transaction must not make a topic look empty.
+        ("isolation.level", "read_uncommitted"),
+    ];
     let mut consumer = Consumer::new(admin.cluster(), &Properties::from_iter(properties))?;
     let ends = consumer.end_offsets(&pending).await?;
     consumer.assign(pending.iter().cloned())?;

@@ -75,7 +75,11 @@ pub(super) async fn run(
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
     let topic = dead_letter_topic(admin, group).await?;
-    let consumer = || Consumer::builder(cluster).enable_auto_commit(false).api_timeout(timeout);
+    let consumer = || {
+        let builder = Consumer::builder(cluster).enable_auto_commit(false).api_timeout(timeout);
+        // The group may have been given records of transactions that are open or aborted.
+        builder.property("isolation.level", "read_uncommitted")
+    };
     let progress_group = format!("{group}.resend");
     let letters = consumer().group_id(&progress_group);
     // The topic has accepted each record before, so raise the producer's own size limit.
