@@ -8,11 +8,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::admin::{ListedOffset, OffsetSpec, Outcomes, api_timeout};
+use client::admin::{ConfigResource, ListedOffset, OffsetSpec, Outcomes, api_timeout};
 use client::consumer::TopicStamp;
 use client::topics::topic_error;
 use client::{Admin, Cluster, ErrorCode, OffsetAndMetadata, Properties, TopicPartition, Uuid};
-use protocol::Backoff;
+use protocol::{Backoff, Collect};
 use tokio::time::sleep;
 
 use super::rules::Bounds;
@@ -21,6 +21,8 @@ use crate::state::Position;
 use crate::task::{Offsets, stamped_topic_id};
 
 pub(super) const BACKOFF: Backoff = Backoff::from_millis(100, 5_000);
+/// Kafka's default of `delete.retention.ms`.
+const DEFAULT_TOMBSTONE_RETENTION_MS: i64 = 86_400_000;
 
 #[derive(Clone)]
 pub(super) struct Lister(Admin);
@@ -75,6 +77,10 @@ impl Lister {
         }
     }
 
+    pub(super) fn wall_ms(&self) -> i64 {
+        self.0.cluster().wall_ms()
+    }
+
     /// The names of all topics; none if they cannot be listed.
     pub(super) async fn topics(&self) -> Vec<String> {
         let topics = self.0.list_topics().await.unwrap_or_default();
@@ -87,7 +93,7 @@ impl Lister {
         sources: &SourceTopics,
     ) -> client::Result<Vec<Bounds>> {
         let partitions = &Vec::from_iter(positions.iter().map(|it| it.0.clone()));
-        let mut committed = Offsets::new();
+        let (mut committed, listed_at_ms) = (Offsets::new(), self.wall_ms());
         if !sources.names.is_empty() {
             committed = self.0.list_consumer_group_offsets(&sources.group_id).await?;
         }
@@ -118,22 +124,54 @@ impl Lister {
             past_epochs.extend(past.map(|next| (partition.clone(), next)));
         }
         // The admin client lists offsets with `read_uncommitted`.
-        let (starts, ends, epoch_ends) = tokio::join!(
+        let (starts, ends, epoch_ends, retentions) = tokio::join!(
             self.0.list_offsets(partitions, OffsetSpec::Earliest),
             self.0.list_offsets(partitions, OffsetSpec::Latest),
             self.0.epoch_end_offsets(&past_epochs),
+            self.tombstone_retentions(positions),
         );
-        let bounds = partitions.iter().zip(topic_ids).map(|(partition, topic_id)| {
+        let retentions = retentions?;
+        let bounds = positions.iter().zip(topic_ids).map(|((partition, position), topic_id)| {
             let (start, end) =
                 (listed_offset(&starts, partition)?, listed_offset(&ends, partition)?);
             let epoch_end = epoch_ends.get(partition).cloned().transpose()?.flatten();
             let epoch_end = if rolled_back.contains(partition) { Some(0) } else { epoch_end };
-            let bounds = Bounds { topic_id, start, end, epoch_end };
+            // The last record, often a transaction's marker, is in a segment that is not compacted.
+            let is_behind = position.offset(partition.partition).is_some_and(|it| it + 1 < end);
+            let tombstone_retention_ms =
+                retentions.get(&partition.topic).copied().filter(|_| is_behind);
+            let bounds =
+                Bounds { topic_id, start, end, epoch_end, listed_at_ms, tombstone_retention_ms };
             let limit = committed.get(partition).map(|next| next.offset);
             let is_source = sources.names.contains(&partition.topic);
             Ok(if is_source { bounds.limited_to(limit) } else { bounds })
         });
         bounds.collect()
+    }
+
+    /// The `delete.retention.ms` of the compacted topics whose stores have data. A topic that may
+    /// not be described is assumed to have the default, because the permission is optional.
+    async fn tombstone_retentions(
+        &self,
+        positions: &[(TopicPartition, Position)],
+    ) -> client::Result<BTreeMap<String, i64>> {
+        let stored = positions.iter().filter(|(_, position)| !position.offsets.is_empty());
+        let topics = stored.map(|(partition, _)| &partition.topic).collect_set();
+        let resources = Vec::from_iter(topics.into_iter().map(ConfigResource::topic));
+        let mut retentions = BTreeMap::new();
+        for (topic, entries) in self.0.describe_configs(&resources, false).await {
+            let entries = match entries {
+                Err(error) if is_transient(&error) => return Err(error),
+                entries => entries.unwrap_or_default(),
+            };
+            let value = |name| entries.iter().find(|entry| entry.name == name)?.value.as_deref();
+            if value("cleanup.policy").is_none_or(|policy| policy.contains("compact")) {
+                let retention_ms = value("delete.retention.ms").and_then(|it| it.parse().ok());
+                retentions
+                    .insert(topic.name, retention_ms.unwrap_or(DEFAULT_TOMBSTONE_RETENTION_MS));
+            }
+        }
+        Ok(retentions)
     }
 }
 

@@ -87,6 +87,8 @@ impl Job {
             self.changelogs.iter_mut().zip(listed)
         {
             let mut bounds = *bounds;
+            // With a short retention, a restoration would otherwise start over at each listing.
+            bounds.tombstone_retention_ms.take_if(|_| self.has_begun);
             if self.sources.names.contains(&partition.topic) {
                 bounds = bounds.of_source(self.mode, &store.position(), partition.partition);
             }
@@ -107,7 +109,7 @@ impl Job {
     }
 
     /// Takes the batches of its changelogs, and writes them to its stores.
-    pub(super) async fn apply(&mut self, batches: &mut Batches) -> Result<()> {
+    pub(super) async fn apply(&mut self, batches: &mut Batches, now_ms: i64) -> Result<()> {
         for Changelog { store, partition, remaining, has_logged_keyless } in &mut self.changelogs {
             let Some(Batch { mut records, mut next, mut lag }) = batches.remove(partition) else {
                 continue;
@@ -127,8 +129,16 @@ impl Job {
             }
             self.record_count += records.len();
             let index = partition.partition;
-            write(&self.blocking, store, move |store| store.restore(&records, index, next)).await?;
-            remaining.advance(self.mode, next.offset, lag);
+            let mut advanced = *remaining;
+            advanced.advance(self.mode, next.offset, lag);
+            write(&self.blocking, store, move |store| {
+                if advanced.is_empty() {
+                    store.mark_current(now_ms);
+                }
+                store.restore(&records, index, next)
+            })
+            .await?;
+            *remaining = advanced;
         }
         Ok(())
     }
@@ -229,7 +239,12 @@ pub(super) async fn reconcile(
         clear(blocking, store, partition, &mismatch.to_string()).await?;
     }
     store.set_topic_id(bounds.topic_id);
-    Ok(bounds.remaining(&store.position(), partition.partition))
+    let position = store.position();
+    // An empty store has no key whose tombstone it could have missed.
+    if position.offsets.is_empty() {
+        store.mark_current(bounds.listed_at_ms);
+    }
+    Ok(bounds.remaining(&position, partition.partition))
 }
 
 async fn clear(
@@ -280,10 +295,44 @@ mod tests {
         for offset in [4_i64, 5] {
             let records = vec![record("changelog", offset)];
             let batch = Batch { records, next: (offset + 1).into(), lag: 0 };
-            job.apply(&mut Batches::from([(partition.clone(), batch)])).await.unwrap();
+            job.apply(&mut Batches::from([(partition.clone(), batch)]), 0).await.unwrap();
         }
         assert_eq!(scope.values("dropped-records-total"), [2.0]);
         log.expect_once("without a key in the restoration of store counts");
         log.expect_once("offset 4");
+    }
+
+    #[tokio::test]
+    async fn a_store_is_cleared_if_it_last_caught_up_before_the_retention_of_tombstones() {
+        let builder = KeyValueStore::<i64, i64>::builder("counts");
+        let store = Store::open(&builder.spec, Box::<MemoryEngine>::default(), false).unwrap();
+        let partition = TopicPartition::new("changelog", 0);
+        let begin = async |listed_at_ms| {
+            let (task, stores) = (TaskId::new(0, 0), vec![(store.clone(), partition.clone())]);
+            let (sources, (outcome, _)) = (SourceTopics::default(), watch::channel(None));
+            let mut job =
+                Job::new(task, Mode::Standby, stores, sources, Blocking::Threads, outcome);
+            let (end, tombstone_retention_ms) = (listed_at_ms, Some(100));
+            let bounds = Bounds {
+                topic_id: 7,
+                start: 0,
+                end,
+                epoch_end: None,
+                listed_at_ms,
+                tombstone_retention_ms,
+            };
+            job.begin(&[bounds]).await.unwrap();
+            job
+        };
+        let mut job = begin(10).await;
+        // The store catches up at 500 ms, and is behind at 600 ms.
+        for (next, lag, now_ms) in [(10_i64, 0, 500), (11, 5, 600)] {
+            let batch = Batch { records: Vec::new(), next: next.into(), lag };
+            job.apply(&mut Batches::from([(partition.clone(), batch)]), now_ms).await.unwrap();
+        }
+        for (now_ms, offset) in [(600, Some(11)), (601, None)] {
+            begin(now_ms).await;
+            assert_eq!(store.position().offset(0), offset);
+        }
     }
 }

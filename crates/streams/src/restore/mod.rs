@@ -10,6 +10,8 @@
 //! - An active task is restored up to the high watermark as listed after the request. The last
 //!   stable offset would omit a transaction of the previous owner that is about to commit.
 //! - A source topic that serves as a changelog is restored only up to its committed offset.
+//! - A store that was not current for `delete.retention.ms` is cleared first. Compaction may have
+//!   removed the tombstones after its position, so it would keep deleted keys.
 //! - A changelog that is unavailable, or has an open transaction, delays only its own task.
 
 mod bounds;

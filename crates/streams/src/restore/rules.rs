@@ -29,6 +29,10 @@ pub(super) struct Bounds {
     pub(super) end: i64,
     /// The end of the store's leader epoch, if that has ended.
     pub(super) epoch_end: Option<i64>,
+    /// The wall-clock time before the offsets were listed.
+    pub(super) listed_at_ms: i64,
+    /// `delete.retention.ms`, if compaction may have removed a record after the store's offset.
+    pub(super) tombstone_retention_ms: Option<i64>,
 }
 
 /// The reason why the data of a store cannot be continued from its changelog.
@@ -38,6 +42,7 @@ pub(super) enum Mismatch {
     Truncated { offset: i64, epoch_end: i64 },
     BeyondEnd { offset: i64, end: i64 },
     BelowStart { offset: i64, start: i64 },
+    TombstonesExpired { age_ms: i64, retention_ms: i64 },
 }
 
 /// The offsets of a changelog partition that remain to be restored.
@@ -68,7 +73,7 @@ impl Bounds {
     }
 
     pub(super) fn mismatch(self, position: &Position, partition: i32) -> Option<Mismatch> {
-        let Self { topic_id, start, end, epoch_end } = self;
+        let Self { topic_id, start, end, epoch_end, .. } = self;
         if topic_id != 0 && position.topic_id != 0 && topic_id != position.topic_id {
             return Some(Mismatch::TopicRecreated);
         }
@@ -79,6 +84,11 @@ impl Bounds {
         match offset {
             offset if offset > end => Some(Mismatch::BeyondEnd { offset, end }),
             offset if offset < start => Some(Mismatch::BelowStart { offset, start }),
+            offset if offset < end => {
+                let age_ms = self.listed_at_ms.saturating_sub(position.current_at_ms?);
+                let retention_ms = self.tombstone_retention_ms.filter(|it| age_ms > *it)?;
+                Some(Mismatch::TombstonesExpired { age_ms, retention_ms })
+            }
             _ => None,
         }
     }
@@ -120,6 +130,11 @@ impl fmt::Display for Mismatch {
             Self::BelowStart { offset, start } => {
                 write!(formatter, "its offset {offset} is below the log start offset {start}")
             }
+            Self::TombstonesExpired { age_ms, retention_ms } => write!(
+                formatter,
+                "it was last current {age_ms} ms ago, and the topic keeps the records of deletions \
+                 only for {retention_ms} ms (delete.retention.ms)"
+            ),
         }
     }
 }
@@ -149,7 +164,14 @@ pub(super) fn former_changelog<'a>(
 mod tests {
     use super::*;
 
-    const BOUNDS: Bounds = Bounds { topic_id: 7, start: 10, end: 20, epoch_end: None };
+    const BOUNDS: Bounds = Bounds {
+        topic_id: 7,
+        start: 10,
+        end: 20,
+        epoch_end: None,
+        listed_at_ms: 1000,
+        tombstone_retention_ms: Some(100),
+    };
 
     fn at(offset: i64, topic_id: u128) -> Position {
         Position { offsets: [(3, offset.into())].into(), topic_id, ..Position::default() }
@@ -182,6 +204,18 @@ mod tests {
         let regrown = Bounds { epoch_end: Some(14), ..BOUNDS };
         let expected = Mismatch::Truncated { offset: 15, epoch_end: 14 };
         assert_eq!([14, 15].map(|it| regrown.mismatch(&at(it, 7), 3)), [None, Some(expected)]);
+    }
+
+    #[test]
+    fn a_store_that_may_have_missed_a_tombstone_does_not_fit() {
+        let check = |bounds: Bounds, offset, time_ms| {
+            bounds.mismatch(&Position { current_at_ms: Some(time_ms), ..at(offset, 7) }, 3)
+        };
+        let expired = Mismatch::TombstonesExpired { age_ms: 101, retention_ms: 100 };
+        assert_eq!(check(BOUNDS, 15, 899), Some(expired));
+        assert_eq!(check(BOUNDS, 15, 900), None);
+        assert_eq!(check(BOUNDS, 20, 0), None);
+        assert_eq!(check(Bounds { tombstone_retention_ms: None, ..BOUNDS }, 15, 0), None);
     }
 
     #[test]

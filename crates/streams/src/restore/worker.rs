@@ -123,9 +123,9 @@ impl Worker {
     }
 
     async fn on_batches(&mut self, mut batches: Batches) {
-        let mut failures = Vec::new();
+        let (mut failures, now_ms) = (Vec::new(), self.lister.wall_ms());
         for (id, job) in self.jobs.iter_mut().filter(|(_, job)| job.is_fetching()) {
-            failures.extend(job.apply(&mut batches).await.err().map(|error| (*id, error)));
+            failures.extend(job.apply(&mut batches, now_ms).await.err().map(|error| (*id, error)));
         }
         for (id, error) in failures {
             if let Some(job) = self.jobs.remove(&id) {

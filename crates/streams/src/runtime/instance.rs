@@ -129,6 +129,7 @@ impl Topology {
         let (local_state, mut settings) = executor.run(open).await?;
         let cluster = connect(settings.cluster_properties()).await?;
         settings.task.cluster_id = cluster.metadata().cluster_id().unwrap_or_default().to_owned();
+        local_state.date_stores(cluster.wall_ms());
         let restore_properties = settings.restore_properties();
         let (status, process_id) = (Arc::new(Status::new()), local_state.directory.process_id());
         let shared = Arc::new(Shared {

@@ -117,6 +117,17 @@ impl LocalState {
         Ok(state)
     }
 
+    /// Dates the stores that earlier releases have written, by the last write to the directory.
+    pub(super) fn date_stores(&self, now_ms: i64) {
+        let Some(age) = self.directory.age() else { return };
+        let written_at_ms = now_ms.saturating_sub(age.as_millis().try_into().unwrap_or(i64::MAX));
+        let tasks = lock(&self.tasks);
+        let stores = tasks.values().flat_map(|task| &task.stores).chain(&self.global_stores);
+        for store in stores.filter(|store| store.position().current_at_ms.is_none()) {
+            store.mark_current(written_at_ms);
+        }
+    }
+
     /// Waits until the previous owner of a task has released its stores.
     pub(super) async fn lease(self: &Arc<Self>, task: TaskId, role: Role) -> Result<Lease> {
         let (stores, owner) = self.open_task(task)?;

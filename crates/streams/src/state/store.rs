@@ -32,6 +32,9 @@ use crate::limits::{BeyondHorizon, Limits, Outline, header_bytes};
 use crate::metrics::StoreMeter;
 use crate::record::{Origin, RecordMetadata};
 
+/// The interval at which a store without writes stores the time at which it was current.
+const IDLE_COMMIT_INTERVAL_MS: i64 = 60_000;
+
 /// The bytes by which a changelog record can exceed the local key and value.
 const CHANGELOG_EXTRA_BYTES: usize = 32;
 
@@ -65,6 +68,8 @@ struct Layers {
     engine: Box<dyn Engine>,
     /// The position of the engine.
     position: Position,
+    /// As [`Position::current_at_ms`], which the engine gets with a later commit.
+    current_at_ms: Option<i64>,
     /// As [`Position::observed_time`], including uncommitted writes.
     observed_time: i64,
     /// The observed time when the caches of the task were last flushed.
@@ -147,6 +152,7 @@ impl Store {
             observed_time: position.observed_time,
             flushed_time: position.observed_time,
             inherited_time: position.observed_time,
+            current_at_ms: position.current_at_ms,
             position,
             log: Log::default(),
             has_deferred_writes: false,
@@ -368,6 +374,7 @@ impl Store {
         let mut layers = lock(&self.0.layers);
         layers.engine.clear()?;
         layers.position = empty_position(self.spec());
+        layers.current_at_ms = None;
         layers.reset_count += 1;
         drop(layers);
         self.discard_uncommitted();
@@ -377,6 +384,11 @@ impl Store {
     /// Sets the id of the changelog topic, which is stored with the next commit.
     pub(crate) fn set_topic_id(&self, topic_id: u128) {
         lock(&self.0.layers).position.topic_id = topic_id;
+    }
+
+    /// Notes that the store, with its next commit, misses no changelog record as of this time.
+    pub(crate) fn mark_current(&self, time_ms: i64) {
+        lock(&self.0.layers).current_at_ms = Some(time_ms);
     }
 
     /// Prepares for the reads of input records with these keys.
@@ -460,7 +472,8 @@ impl Store {
 
     /// The position of the committed data.
     pub(crate) fn position(&self) -> Position {
-        lock(&self.0.layers).position.clone()
+        let layers = lock(&self.0.layers);
+        Position { current_at_ms: layers.current_at_ms, ..layers.position.clone() }
     }
 
     /// The highest time of any key that was written or restored, or -1.
@@ -501,9 +514,13 @@ impl Store {
         position.offsets.extend(offsets);
         let times = writes.keys().map(|key| self.time(key));
         position.observed_time = times.fold(position.observed_time, i64::max);
-        if writes.is_empty() && position == layers.position {
+        let interval = |time_ms: Option<i64>| time_ms.map(|it| it / IDLE_COMMIT_INTERVAL_MS);
+        let is_time_due = !position.offsets.is_empty()
+            && interval(position.current_at_ms) != interval(layers.current_at_ms);
+        if writes.is_empty() && position == layers.position && !is_time_due {
             return Ok(());
         }
+        position.current_at_ms = layers.current_at_ms;
         let format = &self.spec().format;
         let first_live_key = format.first_live_key(position.observed_time);
         if let Some(key) = &first_live_key {

@@ -400,6 +400,7 @@ impl Task {
                 }
                 (_, None) => BTreeMap::new(),
             };
+            store.mark_current(self.graph.wall_clock_ms);
             store.commit(checkpoint_id, &offsets)?;
         }
         Ok(())
