@@ -101,7 +101,7 @@ impl ExtendedSchemas {
 fn extended(schema: &Schema, is_relaxed: bool) -> Schema {
     let mut fields = schema.fields().to_vec();
     for field in fields.iter_mut().filter(|_| is_relaxed) {
-        // A sink would replace null with the default, which is not the record's value.
+        // A sink may replace null with the default, which is not the record's value.
         let builder = SchemaBuilder { default: Value::Null, ..field.schema.to_builder() };
         field.schema = builder.optional().build();
     }

@@ -1,7 +1,7 @@
 //! The values of logical types, and the parts of schemas that all formats treat alike.
 
 use connect_api::data::logical::{days, decimal_from_bytes, decimal_scale, time_of_day_ms};
-use connect_api::data::{Field, LogicalType, Schema, Type, Value};
+use connect_api::data::{Field, LogicalType, Nulls, Schema, Type, Value};
 use java::calendar::MS_PER_DAY;
 use schema::formats::DataError;
 
@@ -43,8 +43,10 @@ pub(crate) fn binary(schema: &Schema, bytes: &[u8]) -> Converted<Value> {
 
 /// The value that is written for a field.
 pub(crate) fn or_default<'a>(options: Options, field: &'a Field, value: &'a Value) -> &'a Value {
-    let is_kept = options.keeps_null && field.schema.is_optional;
-    if is_kept { value } else { value.or_default(&field.schema) }
+    match options.nulls {
+        Nulls::Replaced => Nulls::Replaced.resolve(&field.schema, value),
+        Nulls::Kept | Nulls::KeptIfOptional => value.or_default(&field.schema),
+    }
 }
 
 /// The schemas of the items of an array, or of the keys and values of a map.

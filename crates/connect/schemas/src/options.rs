@@ -1,6 +1,7 @@
 //! The keys of the converters, besides those of the registry's client.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance};
+use connect_api::data::Nulls;
 use connect_api::{ConfigMap, Error, Result};
 use schema::Format;
 
@@ -9,7 +10,7 @@ const FLAGS: [(&str, Option<Format>, &str, &str); 7] = [
     (
         "ignore.default.for.nullables",
         None,
-        "false",
+        "true",
         "Whether null stays null in a field with a default.",
     ),
     (
@@ -77,7 +78,7 @@ const UNSUPPORTED: [&str; 6] = [
 
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Options {
-    pub(crate) keeps_null: bool,
+    pub(crate) nulls: Nulls,
     pub(crate) scrubs_names: bool,
     pub(crate) has_metadata: bool,
     pub(crate) is_enhanced: bool,
@@ -124,7 +125,12 @@ impl Options {
             has_presence,
         ] = FLAGS.map(|(key, own, ..)| own.is_none_or(|own| own == format) && values.boolean(key));
         Ok(Self {
-            keeps_null: keeps_null || is("replace.null.with.default", "false"),
+            nulls: match (values.is_set("ignore.default.for.nullables"), keeps_null) {
+                _ if is("replace.null.with.default", "false") => Nulls::Kept,
+                (true, true) => Nulls::Kept,
+                (false, _) if !is("replace.null.with.default", "true") => Nulls::KeptIfOptional,
+                _ => Nulls::Replaced,
+            },
             scrubs_names,
             has_metadata,
             is_enhanced,

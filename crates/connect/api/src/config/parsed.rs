@@ -20,7 +20,10 @@ pub struct ConfigDef {
 ///
 /// Reading an undefined key, or a key of another type, is a programming error and panics.
 #[derive(Clone)]
-pub struct ParsedConfig(BTreeMap<Cow<'static, str>, ConfigValue>);
+pub struct ParsedConfig {
+    /// Each value, and whether the configuration has set it.
+    values: BTreeMap<Cow<'static, str>, (ConfigValue, bool)>,
+}
 
 impl ConfigDef {
     /// A definition with these keys.
@@ -36,15 +39,23 @@ impl ConfigDef {
 
     /// Parses the defined keys, and ignores all others.
     pub fn parse(&self, config: &ConfigMap) -> Result<ParsedConfig, KeyError> {
-        let parse = |key: &ConfigKey| Ok((key.name.clone(), key.parse(config.get(&key.name))?));
-        self.keys.iter().map(parse).collect::<Result<_, _>>().map(ParsedConfig)
+        let parse = |key: &ConfigKey| {
+            let text = config.get(&key.name);
+            Ok((key.name.clone(), (key.parse(text)?, text.is_some())))
+        };
+        self.keys.iter().map(parse).collect::<Result<_, _>>().map(|values| ParsedConfig { values })
     }
 }
 
 impl ParsedConfig {
     /// The value of any type.
     pub fn value(&self, key: &str) -> &ConfigValue {
-        self.0.get(key).unwrap_or_else(|| panic!("configuration {key} is not defined"))
+        &self.values.get(key).unwrap_or_else(|| panic!("configuration {key} is not defined")).0
+    }
+
+    /// Whether the value comes from the configuration, and not from the key's default.
+    pub fn is_set(&self, key: &str) -> bool {
+        self.values.get(key).is_some_and(|it| it.1)
     }
 
     /// A boolean that is required or has a default.

@@ -4,6 +4,7 @@ mod cache;
 mod display;
 pub mod logical;
 mod map;
+mod nulls;
 mod schema;
 mod validation;
 mod value;
@@ -12,6 +13,7 @@ pub use bigdecimal::{self, BigDecimal};
 /// An immutable string that shares its bytes when it is cloned or sliced.
 pub use bytestring::ByteString as Text;
 pub use cache::SchemaCache;
+pub use nulls::Nulls;
 pub use schema::{Field, LogicalType, Schema, SchemaBuilder, Type};
 pub use value::{SchemaAndValue, Struct, Value};
 

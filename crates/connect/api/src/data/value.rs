@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 
-use super::{BigDecimal, Field, Schema, Text};
+use super::{BigDecimal, Field, Nulls, Schema, Text};
 
 /// A value and, unless the data is schemaless, its schema.
 #[derive(Debug, Clone, Default, PartialEq)]
@@ -123,9 +123,9 @@ impl Value {
         self.as_map()?.iter().find(|entry| entry.0.as_str() == Some(name)).map(|entry| &entry.1)
     }
 
-    /// This value, or the default of `schema` in place of null.
+    /// This value, or the default of `schema` in place of a null that it does not allow.
     pub fn or_default<'a>(&'a self, schema: &'a Schema) -> &'a Self {
-        if self.is_null() { &schema.default } else { self }
+        Nulls::KeptIfOptional.resolve(schema, self)
     }
 }
 
@@ -184,7 +184,7 @@ impl Struct {
         self.schema.fields().iter().zip(&self.values)
     }
 
-    /// The value of a field, or its default in place of null. `None` if there is no such field.
+    /// The value of a field, as [`Value::or_default`]. `None` if there is no such field.
     pub fn get(&self, name: &str) -> Option<&Value> {
         let index = self.schema.field_index(name)?;
         Some(self.values[index].or_default(&self.schema.fields()[index].schema))

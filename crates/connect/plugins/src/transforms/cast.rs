@@ -2,14 +2,14 @@
 
 use connect_api::config::{ConfigDef, ParsedConfig};
 use connect_api::data::{
-    LogicalType, Schema, SchemaAndValue, SchemaCache, Text, Type, Value, logical,
+    LogicalType, Nulls, Schema, SchemaAndValue, SchemaCache, Text, Type, Value, logical,
 };
 use connect_api::{Error, Result};
 
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::schemas::{self, Fields};
 use crate::{exception, literal, number};
 

@@ -1,13 +1,13 @@
 //! `ExtractField`: replaces the key or value with one of its fields, which may be nested (KIP-821).
 
 use connect_api::config::{ConfigDef, Importance, KeyError, ParsedConfig};
-use connect_api::data::{Schema, SchemaAndValue, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, Value};
 use connect_api::{Error, Result};
 
 use super::keys::{self, Configurable};
 use super::maps;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::exception;
 
 const PURPOSE: &str = "field extraction";
@@ -68,12 +68,18 @@ impl ExtractField {
 
     fn field_value(&self, mut value: Value) -> Result<Value> {
         for (depth, step) in (1..).zip(&self.steps) {
-            let nulls = if depth < self.steps.len() { Nulls::Replaced } else { self.nulls };
-            let field = structs::require_or_null(value, PURPOSE)?.and_then(|source| {
-                let schema = source.schema().clone();
-                let index = schema.field_index(step)?;
-                Some(nulls.read(&schema.fields()[index], source.into_values().swap_remove(index)))
-            });
+            // As in Kafka, `false` applies only to the last step.
+            let is_inner = depth < self.steps.len() && self.nulls == Nulls::Kept;
+            let nulls = if is_inner { Nulls::Replaced } else { self.nulls };
+            let field =
+                structs::require_or_null(value, PURPOSE)?.and_then(|source| {
+                    let schema = source.schema().clone();
+                    let index = schema.field_index(step)?;
+                    Some(nulls.read(
+                        &schema.fields()[index].schema,
+                        source.into_values().swap_remove(index),
+                    ))
+                });
             value = field.into();
         }
         Ok(value)

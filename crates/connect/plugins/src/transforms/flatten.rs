@@ -1,13 +1,13 @@
 //! `Flatten`: replaces nested structs or maps with fields whose names are their paths.
 
 use connect_api::config::{ConfigDef, ParsedConfig};
-use connect_api::data::{Field, Schema, SchemaAndValue, SchemaCache, Struct, Type, Value};
+use connect_api::data::{Field, Nulls, Schema, SchemaAndValue, SchemaCache, Struct, Type, Value};
 use connect_api::{Error, Result};
 
 use super::keys::{self, Configurable};
 use super::maps::{self, Entries};
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::schemas::{self, Fields};
 
 const PURPOSE: &str = "flattening";
@@ -132,7 +132,7 @@ fn add_values(
             }
             (_, None) => flat.push(Value::Null),
             (_, Some(value)) => {
-                let value = Nulls::Replaced.read(field, value);
+                let value = Nulls::KeptIfOptional.read(&field.schema, value);
                 targets[flat.len()].validate(&value)?;
                 flat.push(value);
             }

@@ -1,13 +1,13 @@
 //! The transforms that add and remove headers: `InsertHeader`, `DropHeaders` and `HeaderFrom`.
 
 use connect_api::config::{ConfigDef, ParsedConfig};
-use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Struct, Text, Type, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaCache, Struct, Text, Type, Value};
 use connect_api::{Error, Header, Origin, Parts, Record, Result, Transformation};
 
 use super::keys::{self, Configurable};
 use super::maps::{self, MapCopy};
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls, Projection};
+use super::structs::{self, Projection};
 use crate::{exception, literal, schemas};
 
 pub(super) struct InsertHeader(Header);
@@ -145,7 +145,7 @@ fn field_value(source: &Struct, name: &str, nulls: Nulls) -> Result<SchemaAndVal
             Error::data(format!("Unknown field: {name}")).with_class(exception::NULL_POINTER)
         );
     };
-    let (field, value) = (&source.schema().fields()[index], nulls.get(source, index));
+    let (field, value) = (&source.schema().fields()[index], structs::get(source, index, nulls));
     if value.is_null() {
         field.validate(&value)?;
     }

@@ -2,14 +2,14 @@
 
 use connect_api::config::{ConfigDef, KeyError, ParsedConfig};
 use connect_api::data::{
-    Field, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Text, Type, Value,
+    Field, Nulls, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Text, Type, Value,
 };
 use connect_api::{Error, Result};
 
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::schemas::{self, Fields};
 
 const PURPOSE: &str = "field insertion";

@@ -3,14 +3,14 @@
 //! No error message contains the value of a masked field.
 
 use connect_api::config::{ConfigDef, Importance, ParsedConfig};
-use connect_api::data::{BigDecimal, SchemaAndValue, Text, Type, Value};
+use connect_api::data::{BigDecimal, Nulls, SchemaAndValue, Text, Type, Value};
 use connect_api::{Error, Result};
 
 use super::extra;
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::number;
 
 const PURPOSE: &str = "mask fields";

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use connect_api::config::{ConfigDef, ParsedConfig};
-use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaCache, Text, Value};
 use connect_api::{Error, Result};
 use protocol::Collect;
 
@@ -11,7 +11,7 @@ use super::extra;
 use super::keys::{self, Configurable};
 use super::maps;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls, Projection};
+use super::structs::{self, Projection};
 use crate::schemas::{self, Fields};
 
 const PURPOSE: &str = "field replacement";

@@ -3,12 +3,12 @@
 use connect_api::config::{
     ConfigDef, ConfigKey, ConfigType, ConfigValue, Importance, ParsedConfig,
 };
-use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Text, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Text, Value};
 use connect_api::{Error, Result};
 
 use super::keys::{self, Configurable};
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 
 pub(super) struct SetSchemaMetadata {
     name: Option<Text>,

@@ -2,16 +2,8 @@
 //!
 //! As in Kafka, every value that is put into a new struct is validated.
 
-use connect_api::config::{ConfigKey, ConfigType, ParsedConfig};
-use connect_api::data::{Field, Schema, SchemaAndValue, Struct, Type, Value};
+use connect_api::data::{Field, Nulls, Schema, SchemaAndValue, Struct, Type, Value};
 use connect_api::{Error, Result};
-
-/// The treatment of null fields: the key `replace.null.with.default`.
-#[derive(Clone, Copy)]
-pub(super) enum Nulls {
-    Replaced,
-    Kept,
-}
 
 /// A schema whose fields come from distinct fields of another.
 pub(super) struct Projection {
@@ -20,37 +12,12 @@ pub(super) struct Projection {
     pub(super) sources: Vec<usize>,
 }
 
-impl Nulls {
-    const KEY: &str = "replace.null.with.default";
-
-    pub(super) fn key() -> ConfigKey {
-        let documentation = "Whether a field's default replaces null.";
-        ConfigKey::new(Self::KEY, ConfigType::Boolean, documentation).default("true")
-    }
-
-    pub(super) fn of(config: &ParsedConfig) -> Self {
-        if config.boolean(Self::KEY) { Self::Replaced } else { Self::Kept }
-    }
-
-    pub(super) fn read(self, field: &Field, value: Value) -> Value {
-        match (self, value) {
-            (Self::Replaced, Value::Null) => field.schema.default.clone(),
-            (_, value) => value,
-        }
-    }
-
-    /// A copy of one value.
-    pub(super) fn get(self, source: &Struct, index: usize) -> Value {
-        self.read(&source.schema().fields()[index], source.values()[index].clone())
-    }
-}
-
 impl Projection {
     pub(super) fn apply(&self, source: Struct, nulls: Nulls) -> Result<SchemaAndValue> {
         let schema = source.schema().clone();
         let mut values = source.into_values();
         let take = |index: &usize| {
-            nulls.read(&schema.fields()[*index], std::mem::take(&mut values[*index]))
+            nulls.read(&schema.fields()[*index].schema, std::mem::take(&mut values[*index]))
         };
         validated(&self.schema, self.sources.iter().map(take).collect())
     }
@@ -77,6 +44,11 @@ pub(super) fn require_fields(schema: &Schema) -> Result<&[Field]> {
     }
 }
 
+/// A copy of one value.
+pub(super) fn get(source: &Struct, index: usize, nulls: Nulls) -> Value {
+    nulls.resolve(&source.schema().fields()[index].schema, &source.values()[index]).clone()
+}
+
 /// Changes each value in place, for the field at the same position in `target`.
 pub(super) fn convert(
     source: Struct,
@@ -87,7 +59,7 @@ pub(super) fn convert(
     let schema = source.schema().clone();
     let mut values = source.into_values();
     for ((field, target), value) in schema.fields().iter().zip(target.fields()).zip(&mut values) {
-        *value = change(field, nulls.read(field, std::mem::take(value)))?;
+        *value = change(field, nulls.read(&field.schema, std::mem::take(value)))?;
         target.validate(value)?;
     }
     Ok(values)

@@ -4,7 +4,8 @@ use std::time::UNIX_EPOCH;
 
 use connect_api::config::{ConfigDef, Importance, KeyError, ParsedConfig};
 use connect_api::data::{
-    LogicalType, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Text, Type, Value,
+    LogicalType, Nulls, Schema, SchemaAndValue, SchemaBuilder, SchemaCache, Struct, Text, Type,
+    Value,
 };
 use connect_api::{Error, Result};
 use java::DateFormat;
@@ -13,7 +14,7 @@ use java::calendar::MS_PER_DAY;
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
-use super::structs::{self, Nulls};
+use super::structs;
 use crate::{exception, schemas};
 
 const PURPOSE: &str = "converting timestamp formats";

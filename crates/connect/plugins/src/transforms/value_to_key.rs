@@ -1,12 +1,12 @@
 //! `ValueToKey`: replaces the key with fields of the value.
 
 use connect_api::config::{ConfigDef, ParsedConfig};
-use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text, Type, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaCache, Text, Type, Value};
 use connect_api::{Error, Origin, Parts, Record, Result, Transformation};
 
 use super::keys::{self, Configurable};
 use super::maps;
-use super::structs::{self, Nulls, Projection};
+use super::structs::{self, Projection};
 
 const PURPOSE: &str = "copying fields from value to key";
 
@@ -33,7 +33,7 @@ impl Transformation for ValueToKey {
             let source = structs::require(record.value.value, PURPOSE)?;
             let schema = source.schema();
             let key = self.projections.get_or_derive(schema, || project(schema, &self.fields))?;
-            let values = key.sources.iter().map(|index| self.nulls.get(&source, *index));
+            let values = key.sources.iter().map(|index| structs::get(&source, *index, self.nulls));
             record.key = structs::validated(&key.schema, values.collect())?;
             source.into()
         } else {

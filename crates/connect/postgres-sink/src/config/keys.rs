@@ -2,6 +2,7 @@
 
 use connect_api::config::ConfigType::{Boolean, Int, List, Long, Password, String};
 use connect_api::config::{ConfigDef, ConfigKey as Key};
+use connect_api::data::Nulls;
 
 /// Keys without effect here. The last ones belong to the JDBC source or to converters, but are
 /// common in sinks' configurations.
@@ -101,8 +102,7 @@ fn mapping() -> Vec<Key> {
         Key::new("quote.sql.identifiers", String, "With never, names are folded to lower case.")
             .default("always")
             .one_of(&["always", "never"]),
-        Key::new("replace.null.with.default", Boolean, "Whether a field's default replaces null.")
-            .default("true"),
+        Nulls::key(),
         Key::new("db.timezone", String, "The time zone in which timestamps are written.")
             .default("UTC"),
         Key::new("date.timezone", String, "No effect: a date is never shifted.")

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use connect_api::ConfigMap;
 use connect_api::config::{KeyError, ParsedConfig, parse_time_zone};
+use connect_api::data::Nulls;
 
 use crate::sql::{InsertMode, KeyMode, Literals, Mapping, Names};
 
@@ -94,9 +95,6 @@ fn mapping(parsed: &ParsedConfig) -> Result<Mapping, KeyError> {
         placeholder: parsed.string("klamm.unavailable.value.placeholder").to_owned(),
         table_format: parsed.string("table.name.format").to_owned(),
         names: Names { folds_case: parsed.string("quote.sql.identifiers") == "never" },
-        literals: Literals {
-            time_zone,
-            replaces_null: parsed.boolean("replace.null.with.default"),
-        },
+        literals: Literals { time_zone, nulls: Nulls::of(parsed) },
     })
 }

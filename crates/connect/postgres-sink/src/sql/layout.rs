@@ -164,11 +164,7 @@ impl Column {
             let parts = json.split(r"\\").map(|part| part.replace(r"\u0000", r"\\u0000"));
             return Cow::Owned(Vec::from_iter(parts).join(r"\\").into());
         }
-        Cow::Borrowed(if mapping.literals.replaces_null {
-            value.or_default(&self.schema)
-        } else {
-            value
-        })
+        Cow::Borrowed(mapping.literals.nulls.resolve(&self.schema, value))
     }
 
     pub(super) const fn conversion(&self) -> Conversion<'_> {

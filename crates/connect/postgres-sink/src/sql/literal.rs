@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::fmt::{self, Write};
 
 use connect_api::data::logical::decimal_text;
-use connect_api::data::{Schema, SchemaAndValue, Type, Value};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, Type, Value};
 use connect_api::{ConfigMap, Error, Result};
 use connect_plugins::JsonConverter;
 use connect_postgres::quote_literal;
@@ -21,8 +21,7 @@ use super::{debezium, temporal};
 pub(crate) struct Literals {
     /// `db.timezone`
     pub(crate) time_zone: TimeZone,
-    /// `replace.null.with.default`
-    pub(crate) replaces_null: bool,
+    pub(crate) nulls: Nulls,
 }
 
 /// The types on both sides of a value.
@@ -122,7 +121,7 @@ impl Literals {
                 )
             }
             (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => {
-                let json = json(value, types.schema, self.replaces_null).ok_or(fmt::Error)?;
+                let json = json(value, types.schema, self.nulls).ok_or(fmt::Error)?;
                 if family == Family::Hstore {
                     write_hstore(out, &json)
                 } else {
@@ -210,23 +209,21 @@ pub(super) fn write_element(out: &mut String, text: &str) {
     out.push('"');
 }
 
-fn json(value: &Value, schema: &Schema, replaces_null: bool) -> Option<String> {
+fn json(value: &Value, schema: &Schema, nulls: Nulls) -> Option<String> {
     thread_local! {
-        /// Indexed by `replaces_null`.
-        static CONVERTERS: RefCell<[JsonConverter; 2]> = ["false", "true"].map(converter).into();
+        /// In the order of the variants of `Nulls`.
+        static CONVERTERS: RefCell<[JsonConverter; 3]> =
+            [None, Some("true"), Some("false")].map(converter).into();
     }
     let (data, mut json) = (SchemaAndValue::new(schema.clone(), value.clone()), Vec::new());
-    let index = usize::from(replaces_null);
+    let index = nulls as usize;
     CONVERTERS.with_borrow_mut(|converters| converters[index].write(&data, &mut json)).ok()?;
     String::from_utf8(json).ok()
 }
 
-fn converter(replaces_null: &str) -> JsonConverter {
-    let config = [
-        ("schemas.enable", "false"),
-        ("decimal.format", "NUMERIC"),
-        ("replace.null.with.default", replaces_null),
-    ];
+fn converter(replaces_null: Option<&str>) -> JsonConverter {
+    let config = [("schemas.enable", "false"), ("decimal.format", "NUMERIC")].into_iter();
+    let config = config.chain(replaces_null.map(|it| ("replace.null.with.default", it)));
     JsonConverter::new(&ConfigMap::from_iter(config)).expect("the keys are valid")
 }
 
@@ -241,7 +238,7 @@ mod tests {
         let field = Schema::builder(Type::Int32).optional().default_value(7).build();
         let schema = Schema::builder(Type::Struct(vec![Field::new("n", field)])).build();
         let value = Struct::new(schema.clone(), vec![Value::Null]).into();
-        assert_eq!(json(&value, &schema, true).unwrap(), r#"{"n":7}"#);
-        assert_eq!(json(&value, &schema, false).unwrap(), r#"{"n":null}"#);
+        assert_eq!(json(&value, &schema, Nulls::Replaced).unwrap(), r#"{"n":7}"#);
+        assert_eq!(json(&value, &schema, Nulls::KeptIfOptional).unwrap(), r#"{"n":null}"#);
     }
 }

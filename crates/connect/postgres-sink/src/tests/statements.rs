@@ -123,3 +123,14 @@ fn a_whole_decimal_fits_an_integer_column() {
         check(schema, decimal_from_bytes(&[unscaled], scale), "int4", text);
     }
 }
+
+#[test]
+fn null_stays_null_in_an_optional_field_unless_the_key_is_set() {
+    let field = Schema::builder(Type::Int32).optional().default_value(7).build();
+    let schema = Schema::required(Type::Struct(vec![Field::new("n", field)]));
+    let value = Value::from(Struct::new(schema.clone(), vec![Value::Null]));
+    for (settings, expected) in [("", "null"), ("replace.null.with.default=true", "7")] {
+        let sql = sql(settings, schema.clone(), "jsonb", &[(1, value.clone())]).unwrap();
+        assert!(sql.contains(&format!(r#"{{"n":{expected}}}"#)), "{sql}");
+    }
+}

@@ -8,7 +8,7 @@ mod write;
 
 use std::fmt::Display;
 
-use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaBuilder, Text};
 use schema::formats::{DataError, Json};
 use schema::{Definition, Format, Opened};
 
@@ -63,10 +63,7 @@ impl Mapping for JsonMapping {
         let Some(schema) = schema else {
             return Ok(SchemaAndValue::schemaless(values::schemaless(&json)));
         };
-        // A converter writes null in a field with a default only if its user wants that kept.
-        let keeps_nulls =
-            || !options.keeps_null && !opened.schema().text().contains("connect.index");
-        let mut reader = values::Reader::strict(extra, &keeps_nulls);
+        let mut reader = values::Reader::strict(extra, options.nulls != Nulls::Kept);
         let error = match reader.value(&schema, &json) {
             Ok(value) => return Ok(SchemaAndValue::new(schema, value)),
             Err(error) => error,

@@ -98,7 +98,7 @@ impl<'a> Reader<'a> {
         if let Some(default) = json.get("default").filter(|it| **it != Json::Null) {
             // JSON Schema does not require a default to be valid.
             let (schema, mut extra) = (builder.clone().build(), Extra::default());
-            let default = values::Reader::strict(&mut extra, &|| false).value(&schema, default);
+            let default = values::Reader::strict(&mut extra, true).value(&schema, default);
             builder.default = default.unwrap_or_default();
         }
         builder

@@ -22,14 +22,14 @@ pub(super) struct Reader<'a> {
     extra: &'a mut Extra,
     /// Whether a value that does not fit makes the nearest optional field around it null.
     is_lenient: bool,
-    /// Whether a null that a sink would replace with its field's default goes to `extra`.
-    keeps_nulls: &'a dyn Fn() -> bool,
+    /// Whether an omitted property gets its default even if the property may be null.
+    fills_gaps: bool,
     pub(super) has_missed_a_value: bool,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) const fn strict(extra: &'a mut Extra, keeps_nulls: &'a dyn Fn() -> bool) -> Self {
-        Self { extra, is_lenient: false, keeps_nulls, has_missed_a_value: false }
+    pub(super) const fn strict(extra: &'a mut Extra, fills_gaps: bool) -> Self {
+        Self { extra, is_lenient: false, fills_gaps, has_missed_a_value: false }
     }
 
     /// Starts again, for a record that is known to be valid.
@@ -102,8 +102,9 @@ impl<'a> Reader<'a> {
         for Field { name, schema } in schema.fields() {
             let (before, member) = (self.extra.len(), json.get(name));
             known_count += usize::from(member.is_some());
-            if member == Some(&Json::Null) && !schema.default.is_null() && (self.keeps_nulls)() {
-                self.extra.within(name, |extra| extra.keep(Json::Null));
+            if member.is_none() && self.fills_gaps && !schema.default.is_null() {
+                values.push(schema.default.clone());
+                continue;
             }
             let can_be_null = || schema.is_optional && schema.default.is_null();
             values.push(match self.part(name, schema, member.unwrap_or(&Json::Null)) {
@@ -139,7 +140,7 @@ impl<'a> Reader<'a> {
         });
         let before = self.extra.len();
         for (index, field) in fields {
-            let mut reader = Reader::strict(self.extra, self.keeps_nulls);
+            let mut reader = Reader::strict(self.extra, self.fills_gaps);
             if let Ok(value) = reader.value(&field.schema, json) {
                 let mut values = vec![Value::Null; index];
                 values.push(value);

@@ -110,7 +110,8 @@ fn json_values_that_no_field_can_hold_arrive_in_the_added_field() {
            | {'n':9007199254740993,'m':0.5000000000000000}
            | Struct{n=9.007199254740992E15,m=0.5,_klamm_extra={'/n':9007199254740993}};
          {'properties':{'s':{'type':['string','null'],'default':'a'}}}
-           | {'s':null} | Struct{_klamm_extra={'/s':null}};
+           | {'s':null} | Struct{};
+         {'properties':{'s':{'type':['string','null'],'default':'a'}}} | {} | Struct{s=a};
          {'type':'integer'} | 18446744073709551615 | 18446744073709551615",
     );
 }
@@ -138,6 +139,19 @@ fn avro_may_be_recursive_and_have_null_fields_and_unions_of_similar_names() {
     let json = r#"{"none":null,"next":{"none":null,"next":null,"u":"X"},"u":{"b.E":"Y"}}"#;
     let expected = r#"Struct{next={"none":null,"next":null,"u":"X"},u=Struct{b.E=Y}}"#;
     assert_eq!(read::<AvroMapping>(text, json), expected);
+}
+
+#[test]
+fn an_avro_time_keeps_its_unit() {
+    let text = r#"{"type":"long","logicalType":"timestamp-micros"}"#;
+    let definition = Definition::parse(AvroMapping::FORMAT, text).unwrap();
+    let schema = AvroMapping::connect_schema(super::avro_options("false"), &definition);
+    assert_eq!(schema.unwrap().unwrap().name.as_deref(), Some("io.debezium.time.MicroTimestamp"));
+}
+
+#[test]
+fn json_without_a_shape_keeps_the_digits_of_its_numbers() {
+    check_json("{} | [0.5,1.123456789012345678] | [0.5, 1.123456789012345678]");
 }
 
 #[test]

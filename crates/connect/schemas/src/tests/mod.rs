@@ -135,11 +135,15 @@ async fn null_and_schemaless_data_survive() {
 }
 
 #[tokio::test]
-async fn a_default_replaces_null_unless_that_is_disabled() {
+async fn a_default_replaces_null_only_if_that_is_configured() {
     let schema = Schema::builder(Type::Int32).optional().default_value(5).build();
     let data = record("A", vec![("n", schema, Value::Null)]);
-    for (setting, expected) in [("false", Value::Int32(5)), ("true", Value::Null)] {
-        for mut converter in Tested::all(&[("ignore.default.for.nullables", setting)]) {
+    for (settings, expected) in [
+        (&[][..], Value::Null),
+        (&[("ignore.default.for.nullables", "false")], Value::Int32(5)),
+        (&[("replace.null.with.default", "true")], Value::Int32(5)),
+    ] {
+        for mut converter in Tested::all(settings) {
             let read = converter.round_trip(&data).await.value;
             assert_eq!(read.as_struct().unwrap().values(), std::slice::from_ref(&expected));
         }

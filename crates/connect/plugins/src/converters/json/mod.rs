@@ -13,7 +13,7 @@ mod write;
 use std::collections::HashMap;
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance};
-use connect_api::data::{Schema, SchemaAndValue, SchemaCache, Text};
+use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaCache, Text};
 use connect_api::{Bytes, ConfigMap, Converter, Error, ErrorKind, Result};
 use node::Node;
 use read::Reader;
@@ -64,12 +64,7 @@ pub(super) fn config_def() -> ConfigDef {
         ConfigKey::new("decimal.format", String, "How decimals are written.")
             .default("BASE64")
             .one_of(&["BASE64", "NUMERIC"]),
-        ConfigKey::new(
-            "replace.null.with.default",
-            Boolean,
-            "Whether a schema's default replaces null.",
-        )
-        .default("true"),
+        Nulls::key(),
     ];
     let schemas = schemas.map(|key| key.group("Schemas").importance(Importance::High));
     let serialization =
@@ -81,9 +76,9 @@ impl JsonConverter {
     /// A converter with the keys of Kafka's, without their prefix.
     pub fn new(config: &ConfigMap) -> Result<Self> {
         let config = config_def().parse(config)?;
-        let uses_defaults = config.boolean("replace.null.with.default");
+        let nulls = Nulls::of(&config);
         let capacity = usize::try_from(config.integer("schemas.cache.size")).unwrap_or(0);
-        let reader = Reader { uses_defaults };
+        let reader = Reader { nulls };
         let content = config.optional_string("schema.content").filter(|text| !text.is_empty());
         let fixed_schema = content.map(|text| schema::parse(&text.into(), reader)).transpose();
         let fixed_schema = fixed_schema.map_err(|error| {
@@ -95,7 +90,7 @@ impl JsonConverter {
             fixed_schema: fixed_schema.flatten(),
             reader,
             writer: Writer {
-                uses_defaults,
+                nulls,
                 has_numeric_decimals: config.string("decimal.format") == "NUMERIC",
             },
             written_schemas: SchemaCache::new(capacity),

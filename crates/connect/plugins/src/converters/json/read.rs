@@ -4,7 +4,7 @@
 
 use base64::Engine;
 use base64::engine::{GeneralPurpose, general_purpose};
-use connect_api::data::{LogicalType, Schema, Struct, Type, Value, logical};
+use connect_api::data::{LogicalType, Nulls, Schema, Struct, Type, Value, logical};
 use connect_api::{Bytes, Error, Result};
 use java::calendar::MS_PER_DAY;
 
@@ -19,7 +19,7 @@ const BASE64: GeneralPurpose = GeneralPurpose::new(
 
 #[derive(Clone, Copy)]
 pub(super) struct Reader {
-    pub(super) uses_defaults: bool,
+    pub(super) nulls: Nulls,
 }
 
 pub(super) fn schemaless(node: Node<'_>) -> Value {
@@ -43,7 +43,7 @@ pub(super) fn schemaless(node: Node<'_>) -> Value {
 impl Reader {
     pub(super) fn value(self, schema: &Schema, node: Option<Node<'_>>) -> Result<Value> {
         let Some(node) = node.filter(|node| node.kind() != Kind::Null) else {
-            return self.null(schema);
+            return self.null(schema, node.is_none());
         };
         match (schema.logical_type(), &schema.kind) {
             (Some(LogicalType::Decimal), _) => decimal(schema, node),
@@ -69,13 +69,15 @@ impl Reader {
         }
     }
 
-    fn null(self, schema: &Schema) -> Result<Value> {
-        if self.uses_defaults && !schema.default.is_null() {
-            Ok(schema.default.clone())
-        } else if schema.is_optional {
-            Ok(Value::Null)
-        } else {
-            Err(Error::data(format!("Invalid null value for required {} field", schema.kind)))
+    /// An absent member differs from a null: the default says what its absence means.
+    fn null(self, schema: &Schema, is_absent: bool) -> Result<Value> {
+        let nulls =
+            if is_absent && self.nulls != Nulls::Kept { Nulls::Replaced } else { self.nulls };
+        match nulls.read(schema, Value::Null) {
+            Value::Null if !schema.is_optional => {
+                Err(Error::data(format!("Invalid null value for required {} field", schema.kind)))
+            }
+            value => Ok(value),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Serialization of values to the bytes that Jackson writes, without an intermediate tree.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use connect_api::data::{BigDecimal, LogicalType, Schema, Struct, Type, Value, logical};
+use connect_api::data::{BigDecimal, LogicalType, Nulls, Schema, Struct, Type, Value, logical};
 use connect_api::{Error, Result};
 
 use super::escapes::plain_prefix_size;
@@ -9,7 +9,7 @@ use crate::exception;
 
 #[derive(Clone, Copy)]
 pub(super) struct Writer {
-    pub(super) uses_defaults: bool,
+    pub(super) nulls: Nulls,
     pub(super) has_numeric_decimals: bool,
 }
 
@@ -31,7 +31,7 @@ impl Writer {
     /// The value or the default that replaces it, if it has the type of the schema.
     fn checked<'a>(self, schema: Option<&'a Schema>, value: &'a Value) -> Result<&'a Value> {
         let Some(schema) = schema else { return Ok(value) };
-        match if self.uses_defaults { value.or_default(schema) } else { value } {
+        match self.nulls.resolve(schema, value) {
             Value::Null if !schema.is_optional => Err(Error::data(
                 "Conversion error: null value for field that is required and has no default value",
             )),
