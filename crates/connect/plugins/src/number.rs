@@ -40,15 +40,20 @@ pub(crate) fn from_integer_exactly(number: i64, kind: &Type) -> Option<Value> {
     from_integer(number, kind).filter(|value| value.as_i64() == Some(number))
 }
 
-/// As [`parse_decimal`] followed by [`convert`], without the decimal for ordinary numbers.
+/// Reads the text of a number. `None` if an integer type cannot hold the number exactly, or if the
+/// number is beyond the range of a floating-point type.
 pub(crate) fn convert_text(text: &str, kind: &Type) -> Option<Value> {
     // Java's decimals have no negative zero, infinity or NaN.
     let direct = match kind {
         Type::Float32 => text.parse().ok().filter(|it: &f32| it.is_normal()).map(Value::Float32),
         Type::Float64 => text.parse().ok().filter(|it: &f64| it.is_normal()).map(Value::Float64),
-        _ => text.parse().ok().and_then(|number| from_integer(number, kind)),
+        _ => {
+            let number = text.parse().ok().or_else(|| exact_integer(&parse_decimal(text)?))?;
+            return from_integer_exactly(number, kind);
+        }
     };
-    direct.or_else(|| convert(&parse_decimal(text)?.into(), kind))
+    let value = direct.or_else(|| convert(&parse_decimal(text)?.into(), kind));
+    value.filter(|it| it.as_f64().is_some_and(f64::is_finite))
 }
 
 /// As `Double.parseDouble` and `Float.parseFloat`, without hexadecimal notation.

@@ -49,6 +49,17 @@ pub fn decimal_text(decimal: &BigDecimal) -> String {
     text
 }
 
+/// Whether `float`, the nearest double to the decimal number `text`, prints as the same number.
+pub fn is_exact_double(text: &str, float: f64) -> bool {
+    /// A double keeps any number with this many digits.
+    const EXACT_DIGITS: usize = 15;
+    let digits = |text: &str| {
+        let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
+        mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
+    };
+    text.len() <= EXACT_DIGITS && float.is_normal() || digits(text) == digits(&format!("{float:e}"))
+}
+
 /// The days since the epoch of a date, which must be at midnight.
 pub fn days(at_ms: i64) -> Result<i32> {
     if at_ms % MS_PER_DAY != 0 {

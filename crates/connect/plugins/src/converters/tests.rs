@@ -101,10 +101,11 @@ fn deeper_nesting_is_rejected_or_stays_text() {
 
 #[test]
 fn a_huge_exponent_is_not_expanded() {
-    for (number, header) in [("1e2000000000", "1E+2000000000"), ("1e-2000000000", "0.0")] {
-        let data = decode(&mut with_schemas(), &envelope(r#"{"type":"int64"}"#, number));
-        assert_eq!(data.unwrap().value, Value::Int64(0));
-        assert_eq!(decode(&mut SimpleHeaderConverter, number).unwrap().value.to_string(), header);
+    for number in ["1e2000000000", "1e-2000000000"] {
+        decode(&mut with_schemas(), &envelope(r#"{"type":"int64"}"#, number)).unwrap_err();
+        let data = decode(&mut JsonConverter::schemaless(), number).unwrap();
+        assert!(data.value.to_string().ends_with("2000000000"));
+        assert_eq!(decode(&mut SimpleHeaderConverter, number).unwrap().value, number.into());
     }
 }
 

@@ -56,6 +56,8 @@ impl Converter for SimpleHeaderConverter {
     }
 
     fn decode(&mut self, _topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue> {
-        Ok(bytes.map(|bytes| literal::parse(&Charset::Utf8.decode(bytes))).unwrap_or_default())
+        Ok(bytes
+            .map(|bytes| literal::parse_exactly(&Charset::Utf8.decode(bytes)))
+            .unwrap_or_default())
     }
 }

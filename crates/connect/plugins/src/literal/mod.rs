@@ -8,7 +8,7 @@ mod write;
 use std::sync::LazyLock;
 
 use java::DateFormat;
-pub(crate) use parse::parse;
+pub(crate) use parse::{parse, parse_exactly};
 pub(crate) use write::to_text;
 
 static DATE: LazyLock<DateFormat> = LazyLock::new(|| compile("yyyy-MM-dd"));

@@ -1,12 +1,13 @@
 //! Inference of a value and its schema from text.
 //!
-//! Kafka's rules are kept even where they lose data: text after the first value is ignored, so
-//! `1,2` is the number 1, and escapes stay in quoted strings.
+//! Kafka's rules lose data: `00501` is the number 501, text after the first value is ignored, and
+//! escapes stay in quoted strings. [`parse_exactly`] keeps such text as a string.
 
-use connect_api::data::{Schema, SchemaAndValue, Text, Type, Value};
+use connect_api::data::logical::is_exact_double;
+use connect_api::data::{LogicalType, Schema, SchemaAndValue, Text, Type, Value};
 
 use super::tokens::Tokens;
-use super::{DATE, TIME, TIMESTAMP, inferred};
+use super::{DATE, TIME, TIMESTAMP, inferred, to_text};
 use crate::number;
 
 /// Collections that are nested deeper remain text.
@@ -19,6 +20,49 @@ pub(crate) fn parse(text: &Text) -> SchemaAndValue {
         .or_else(|| collection(&mut { tokens }, 0))
         .or_else(|| scalar(&mut { tokens }))
         .unwrap_or_else(|| string(text.clone()))
+}
+
+/// As [`parse`], but the text stays a string unless the value would be written as the same tokens.
+pub(crate) fn parse_exactly(text: &Text) -> SchemaAndValue {
+    let data = parse(text);
+    let is_exact = match (&data.value, data.schema.as_ref().and_then(Schema::logical_type)) {
+        (Value::String(_), _) => false,
+        (Value::Date(at_ms), Some(LogicalType::Timestamp)) => TIMESTAMP.format(*at_ms) == **text,
+        (Value::Date(at_ms), Some(LogicalType::Date)) => DATE.format(*at_ms) == **text,
+        (Value::Array(_) | Value::Map(_), _) => {
+            let written = to_text(&data.value);
+            let (own, other) = (significant_tokens(text), significant_tokens(&written));
+            own.len() == other.len() && own.iter().zip(other).all(|it| is_same_token(it.0, it.1))
+        }
+        // A sink would write the bytes of a decimal in Base64.
+        (Value::Decimal(_), _) => false,
+        // The zeros of a version such as `1.10` matter, but Java writes the number 1 as `1.0`.
+        _ if text.contains('.') && text.ends_with('0') && !text.ends_with(".0") => {
+            text.contains(['e', 'E']) && is_same_token(text, &to_text(&data.value))
+        }
+        (value, _) => is_same_token(text, &to_text(value)),
+    };
+    if is_exact { data } else { string(text.clone()) }
+}
+
+/// The tokens without the blanks outside of quotes.
+fn significant_tokens(text: &str) -> Vec<&str> {
+    let mut is_quoted = false;
+    let trimmed = Tokens(text).map(|token| {
+        is_quoted ^= token == "\"";
+        if is_quoted { token } else { java::trim(token) }
+    });
+    trimmed.filter(|token| !token.is_empty()).collect()
+}
+
+/// A number with a point may be written in another notation. Other digits may be a code.
+fn is_same_token(own: &str, written: &str) -> bool {
+    let is_plain = match own.trim_start_matches('-').as_bytes() {
+        [b'0', b'.', ..] | [b'1'..=b'9', ..] => own.contains('.'),
+        _ => false,
+    };
+    let is_equal = |number: f64| written.parse() == Ok(number) && is_exact_double(own, number);
+    own == written || is_plain && own.parse().is_ok_and(is_equal)
 }
 
 fn element(tokens: &mut Tokens<'_>, depth: usize) -> Option<SchemaAndValue> {

@@ -137,7 +137,7 @@ fn cast(schema: Option<&Schema>, value: &Value, kind: &Type) -> Result<Value> {
     let physical = match (value, schema.and_then(Schema::logical_type)) {
         (Value::Null, _) => return Ok(Value::Null),
         (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => return Err(unsupported()),
-        (Value::Date(_) | Value::Decimal(_), _) if schema.is_none() => return Err(unsupported()),
+        (Value::Date(_), _) if schema.is_none() => return Err(unsupported()),
         _ if *kind == Type::String => return Ok(literal::to_text(value).into()),
         (Value::Date(at_ms), Some(LogicalType::Date)) => &logical::days(*at_ms)?.into(),
         (Value::Date(at_ms), Some(LogicalType::Time)) => &logical::time_of_day_ms(*at_ms)?.into(),

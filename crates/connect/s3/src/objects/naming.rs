@@ -91,6 +91,9 @@ fn write_field(out: &mut String, name: &str, value: &Value) -> Result<()> {
             | Value::Int32(_)
             | Value::Int64(_)),
         ) => write!(out, "{value}").expect(INFALLIBLE),
+        Some(value @ Value::Decimal(number)) if number.fractional_digit_count() == 0 => {
+            write!(out, "{value}").expect(INFALLIBLE);
+        }
         _ => {
             let problem = "is missing, or is not a string, an integer or a boolean";
             return Err(Error::data(format!(

@@ -4,7 +4,7 @@
 //! to [`Extra`]. So does a valid value that its field cannot hold, if the reader is lenient.
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use connect_api::data::logical::decimal_scale;
+use connect_api::data::logical::{decimal_scale, is_exact_double};
 use connect_api::data::{BigDecimal, Field, Schema, Struct, Type, Value};
 use schema::formats::{DataError, Json};
 
@@ -15,8 +15,6 @@ use crate::logical::{binary, integer};
 
 /// The largest change of a decimal's scale, which bounds the size of the result.
 const SCALE_CHANGE_MAX: u64 = 1000;
-/// A float keeps any number with this many digits.
-const EXACT_DIGITS: usize = 15;
 
 pub(super) struct Reader<'a> {
     extra: &'a mut Extra,
@@ -193,9 +191,7 @@ fn is_rounded(value: &Value, json: &Json) -> bool {
     else {
         return false;
     };
-    let exact = |text: &str| text.parse::<BigDecimal>().ok();
-    (digits.len() > EXACT_DIGITS || !float.is_normal() && digits.contains(['e', 'E']))
-        && exact(&format!("{float:e}")) != exact(digits)
+    !is_exact_double(digits, *float)
 }
 
 fn unknown_properties<'a>(schema: &Schema, json: &'a Json) -> impl Iterator<Item = &'a String> {
@@ -233,7 +229,10 @@ pub(super) fn schemaless(json: &Json) -> Value {
         Json::Integer(digits) => {
             digits.parse().map_or_else(|_| digits.parse::<BigDecimal>().ok().into(), Value::Int64)
         }
-        Json::Decimal(digits) => digits.parse::<f64>().ok().into(),
+        Json::Decimal(digits) => {
+            let float = digits.parse().ok().filter(|it| is_exact_double(digits, *it));
+            float.map_or_else(|| digits.parse::<BigDecimal>().ok().into(), Value::Float64)
+        }
         Json::Array(elements) => Value::Array(elements.iter().map(schemaless).collect()),
         Json::Object(members) => Value::Map(
             members.iter().map(|(key, it)| (key.as_str().into(), schemaless(it))).collect(),

@@ -47,15 +47,15 @@ impl<'a> Node<'a> {
         self.source() == "true"
     }
 
-    /// The number converted to a numeric type. As in Jackson, any other value counts as 0.
-    pub(super) fn number(self, kind: &Type) -> Value {
+    /// The value in a numeric type, if it is a number that fits the type.
+    pub(super) fn number(self, kind: &Type) -> Option<Value> {
         let is_number = matches!(self.kind(), Kind::Integer | Kind::Decimal);
-        number::convert_text(if is_number { self.source() } else { "0" }, kind).into()
+        is_number.then(|| number::convert_text(self.source(), kind))?
     }
 
-    /// The lowest 64 bits of an integer.
+    /// An integer that fits 64 bits.
     pub(super) fn integer(self) -> Option<i64> {
-        self.number(&Type::Int64).as_i64().filter(|_| self.kind() == Kind::Integer)
+        self.source().parse().ok()
     }
 
     pub(super) fn as_str(self) -> Option<Cow<'a, str>> {

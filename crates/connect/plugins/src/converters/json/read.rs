@@ -1,6 +1,8 @@
 //! Conversion of JSON to values.
 //!
-//! As in Kafka, a scalar of the wrong JSON type is read as 0, false or null, and integers wrap.
+//! Kafka reads a scalar of the wrong JSON type as 0, false or null, wraps integers, and rounds
+//! fractions. Here a value that does not fit its schema is an error. Without a schema, a number
+//! that a long or a double would change is a decimal.
 
 use base64::Engine;
 use base64::engine::{GeneralPurpose, general_purpose};
@@ -23,11 +25,16 @@ pub(super) struct Reader {
 }
 
 pub(super) fn schemaless(node: Node<'_>) -> Value {
+    let decimal = || number::parse_decimal(node.source()).into();
     match node.kind() {
         Kind::Missing | Kind::Null | Kind::KnownSchema => Value::Null,
         Kind::Boolean => node.is_true().into(),
-        Kind::Integer => node.number(&Type::Int64),
-        Kind::Decimal => node.number(&Type::Float64),
+        Kind::Integer => node.integer().map_or_else(decimal, Value::Int64),
+        Kind::Decimal => {
+            let is_exact = |float| logical::is_exact_double(node.source(), float);
+            let float = node.number(&Type::Float64).filter(|it| it.as_f64().is_some_and(is_exact));
+            float.unwrap_or_else(decimal)
+        }
         Kind::String | Kind::EscapedString => node.text().into(),
         Kind::Array => Value::Array(node.children().map(schemaless).collect()),
         Kind::Object => {
@@ -48,10 +55,10 @@ impl Reader {
         match (schema.logical_type(), &schema.kind) {
             (Some(LogicalType::Decimal), _) => decimal(schema, node),
             (Some(logical_type), _) => date(logical_type, node),
-            (_, Type::Boolean) => Ok(node.is_true().into()),
-            (_, Type::String) => Ok(node.text().into()),
-            (_, Type::Bytes) => binary(node).map(Value::from),
-            (_, Type::Array(items)) => self.array(items, node),
+            (_, Type::Boolean) if node.kind() == Kind::Boolean => Ok(node.is_true().into()),
+            (_, Type::String) if let Some(text) = node.text() => Ok(text.into()),
+            (_, Type::Bytes) if let Some(bytes) = binary(node)? => Ok(bytes.into()),
+            (_, Type::Array(items)) if node.kind() == Kind::Array => self.array(items, node),
             (_, Type::Map { keys, values }) if keys.kind == Type::String => {
                 self.object(values, node)
             }
@@ -65,7 +72,12 @@ impl Reader {
             {
                 Ok(if *kind == Type::Float32 { number.into() } else { f64::from(number).into() })
             }
-            (_, kind) => Ok(node.number(kind)),
+            (_, kind) => node.number(kind).ok_or_else(|| {
+                Error::data(format!(
+                    "Invalid value for {kind}: the JSON {} does not fit that type",
+                    node.type_name()
+                ))
+            }),
         }
     }
 
@@ -82,12 +94,8 @@ impl Reader {
     }
 
     fn array(self, schema: &Schema, node: Node<'_>) -> Result<Value> {
-        let nodes: Vec<_> = match node.kind() {
-            Kind::Object => node.distinct_members().map(|member| member.1).collect(),
-            _ => node.children().collect(),
-        };
-        let mut items = Vec::with_capacity(nodes.len());
-        for item in nodes {
+        let mut items = Vec::with_capacity(node.children().count());
+        for item in node.children() {
             items.push(self.value(schema, Some(item))?);
         }
         Ok(Value::Array(items))
@@ -132,12 +140,10 @@ impl Reader {
                 Some(by_name) => by_name.get(&*field.name).copied(),
                 None => members.next().map(|member| member.1),
             };
-            let value = self.value(&field.schema, member)?;
-            // Only these can be or contain a null that stands for a scalar of the wrong type.
-            if matches!(value, Value::Null | Value::Array(_) | Value::Map(_)) {
-                field.validate(&value)?;
-            }
-            values.push(value);
+            values.push(self.value(&field.schema, member).map_err(|error| Error {
+                message: format!("{}, in field \"{}\"", error.message, field.name),
+                ..error
+            })?);
         }
         Ok(Struct::new(schema.clone(), values).into())
     }

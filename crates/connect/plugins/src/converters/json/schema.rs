@@ -87,7 +87,11 @@ fn read_properties(kind: Type, node: Node<'_>, reader: Reader) -> Result<Schema>
     let schema = builder.build();
     match node.get("default") {
         None => Ok(schema),
-        default => schemas::with_default(&schema, reader.value(&schema, default)?),
+        Some(default) => match reader.value(&schema, Some(default)) {
+            // Kafka accepts a mistyped default, so the records themselves may be right.
+            Err(_) if default.kind() != Kind::Null => Ok(schema),
+            default => schemas::with_default(&schema, default?),
+        },
     }
 }
 

@@ -56,6 +56,9 @@ impl Writer {
             (Value::String(text), _) => string(text, out),
             (Value::Bytes(bytes), _) => binary(bytes, out),
             (Value::Decimal(decimal), Some(schema)) => self.decimal(schema, decimal, out)?,
+            (Value::Decimal(decimal), None) => {
+                out.extend_from_slice(logical::decimal_text(decimal).as_bytes());
+            }
             (Value::Date(at_ms), Some(schema)) => match schema.logical_type() {
                 Some(LogicalType::Date) => integer(logical::days(*at_ms)?, out),
                 Some(LogicalType::Time) => integer(logical::time_of_day_ms(*at_ms)?, out),
