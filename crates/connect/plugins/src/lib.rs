@@ -13,6 +13,8 @@ mod file;
 mod literal;
 mod number;
 mod schemas;
+#[cfg(test)]
+mod tests;
 mod transforms;
 
 use connect_api::config::ConfigDef;

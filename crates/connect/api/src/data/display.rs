@@ -23,7 +23,7 @@ impl Value {
             Self::String(_) => "java.lang.String",
             Self::Bytes(_) => "[B",
             Self::Decimal(_) => "java.math.BigDecimal",
-            Self::Date(_) => "java.util.Date",
+            Self::Date(_) | Self::PreciseDate(..) => "java.util.Date",
             Self::Array(_) => "java.util.ArrayList",
             Self::Map(_) => "java.util.HashMap",
             Self::Struct(_) => "org.apache.kafka.connect.data.Struct",
@@ -45,7 +45,9 @@ impl Display for Value {
             Self::String(text) => out.write_str(text),
             Self::Bytes(_) => write!(out, "[B@{:x}", self.hash_code() & i32::MAX),
             Self::Decimal(decimal) => out.write_str(&logical::decimal_text(decimal)),
-            Self::Date(at_ms) => out.write_str(&java::date_to_string(*at_ms)),
+            Self::Date(at_ms) | Self::PreciseDate(at_ms, _) => {
+                out.write_str(&java::date_to_string(*at_ms))
+            }
             Self::Array(items) => join(out, ["[", ", ", "]"], items, Self::fmt),
             Self::Map(entries) => join(out, ["{", ", ", "}"], entries, |(key, value), out| {
                 write!(out, "{key}={value}")

@@ -44,7 +44,9 @@ impl Value {
             Self::Int8(number) => (*number).into(),
             Self::Int16(number) => (*number).into(),
             Self::Int32(number) => *number,
-            Self::Int64(number) | Self::Date(number) => hash::long(*number),
+            Self::Int64(number) | Self::Date(number) | Self::PreciseDate(number, _) => {
+                hash::long(*number)
+            }
             Self::Float32(number) => number.to_bits().cast_signed(),
             Self::Float64(number) => hash::long(number.to_bits().cast_signed()),
             Self::Boolean(value) => hash::boolean(*value),

@@ -15,7 +15,7 @@ impl Schema {
     pub fn is_type_of(&self, value: &Value) -> bool {
         match self.logical_type() {
             Some(LogicalType::Decimal) => matches!(value, Value::Decimal(_)),
-            Some(_) => matches!(value, Value::Date(_)),
+            Some(_) => value.as_date().is_some(),
             None => matches!(
                 (&self.kind, value),
                 (Type::Int8, Value::Int8(_))

@@ -31,6 +31,9 @@ pub enum Value {
     Decimal(Box<BigDecimal>),
     /// A date, time or timestamp, in milliseconds since the epoch.
     Date(i64),
+    /// As [`Self::Date`], with 1 to 999,999 further nanoseconds, which Java's `java.sql.Timestamp`
+    /// also has. A format that stores milliseconds omits them.
+    PreciseDate(i64, u32),
     Array(Vec<Self>),
     /// Entries with distinct keys, in the order in which they are written.
     Map(Vec<(Self, Self)>),
@@ -60,6 +63,20 @@ impl SchemaAndValue {
 }
 
 impl Value {
+    /// A time or timestamp, from milliseconds and the nanoseconds within the last of them.
+    pub const fn date(at_ms: i64, nanoseconds: u32) -> Self {
+        if nanoseconds == 0 { Self::Date(at_ms) } else { Self::PreciseDate(at_ms, nanoseconds) }
+    }
+
+    /// The inverse of [`Self::date`].
+    pub const fn as_date(&self) -> Option<(i64, u32)> {
+        match *self {
+            Self::Date(at_ms) => Some((at_ms, 0)),
+            Self::PreciseDate(at_ms, nanoseconds) => Some((at_ms, nanoseconds)),
+            _ => None,
+        }
+    }
+
     /// Whether this is [`Self::Null`].
     pub const fn is_null(&self) -> bool {
         matches!(self, Self::Null)
@@ -148,6 +165,7 @@ impl PartialEq for Value {
             (Self::Bytes(left), Self::Bytes(right)) => left == right,
             (Self::Decimal(left), Self::Decimal(right)) => left == right,
             (Self::Date(left), Self::Date(right)) => left == right,
+            (Self::PreciseDate(..), _) => self.as_date() == other.as_date(),
             (Self::Array(left), Self::Array(right)) => left == right,
             (Self::Map(left), Self::Map(right)) => left == right,
             (Self::Struct(left), Self::Struct(right)) => left == right,

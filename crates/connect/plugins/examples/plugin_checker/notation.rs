@@ -150,7 +150,7 @@ fn write_value(value: &Value) -> Json {
         Value::Null => Json::Null,
         Value::Boolean(value) => json!(value),
         Value::String(text) => json!(&**text),
-        Value::Date(at_ms) => json!(["Date", at_ms.to_string()]),
+        Value::Date(at_ms) | Value::PreciseDate(at_ms, _) => json!(["Date", at_ms.to_string()]),
         Value::Bytes(bytes) => json!(["Bytes", write_bytes(bytes)]),
         Value::Array(items) => json!(["List", list(items)]),
         Value::Map(entries) => json!(["Map", Json::from_iter(entries.iter().map(entry))]),

@@ -28,7 +28,7 @@ fn nested_text(value: &Value) -> String {
     let entry = |key: String, value| key + ":" + &nested_text(value);
     match value {
         Value::String(_) | Value::Bytes(_) => quote(&to_text(value)),
-        Value::Date(at_ms) => date_text(*at_ms),
+        Value::Date(at_ms) | Value::PreciseDate(at_ms, _) => date_text(*at_ms),
         Value::Array(items) => enclose('[', items.iter().map(nested_text), ']'),
         Value::Map(entries) => {
             enclose('{', entries.iter().map(|(key, value)| entry(nested_text(key), value)), '}')

@@ -137,11 +137,17 @@ fn cast(schema: Option<&Schema>, value: &Value, kind: &Type) -> Result<Value> {
     let physical = match (value, schema.and_then(Schema::logical_type)) {
         (Value::Null, _) => return Ok(Value::Null),
         (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => return Err(unsupported()),
-        (Value::Date(_), _) if schema.is_none() => return Err(unsupported()),
+        (Value::Date(_) | Value::PreciseDate(..), _) if schema.is_none() => {
+            return Err(unsupported());
+        }
         _ if *kind == Type::String => return Ok(literal::to_text(value).into()),
         (Value::Date(at_ms), Some(LogicalType::Date)) => &logical::days(*at_ms)?.into(),
-        (Value::Date(at_ms), Some(LogicalType::Time)) => &logical::time_of_day_ms(*at_ms)?.into(),
-        (Value::Date(at_ms), Some(LogicalType::Timestamp)) => &Value::Int64(*at_ms),
+        (Value::Date(at_ms) | Value::PreciseDate(at_ms, _), Some(LogicalType::Time)) => {
+            &logical::time_of_day_ms(*at_ms)?.into()
+        }
+        (Value::Date(at_ms) | Value::PreciseDate(at_ms, _), Some(LogicalType::Timestamp)) => {
+            &Value::Int64(*at_ms)
+        }
         (_, None | Some(LogicalType::Decimal)) => value,
         _ => return Err(unsupported().with_class(exception::CLASS_CAST)),
     };

@@ -76,7 +76,7 @@ fn add_entries(entries: Entries, path: Path<'_>, flat: &mut Entries) -> Result<(
             Value::Map(entries) => {
                 add_entries(entries, Path { text: &path.join(name), ..path }, flat)?
             }
-            Value::Struct(_) | Value::Date(_) => {
+            Value::Struct(_) | Value::Date(_) | Value::PreciseDate(..) => {
                 return Err(unsupported(value.java_class(), "without", &path.join(name)));
             }
             _ if path.text.is_empty() => flat.push((key, value)),

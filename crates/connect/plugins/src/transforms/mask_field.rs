@@ -74,6 +74,7 @@ impl PartTransform for MaskField {
 
 impl MaskField {
     fn mask(&self, value: &Value) -> Result<Value> {
+        let value = if value.as_date().is_some() { &Value::Date(0) } else { value };
         let mut masks = self.masks.iter().chain([&Value::Null]);
         let mask =
             masks.find(|mask| std::mem::discriminant(*mask) == std::mem::discriminant(value));

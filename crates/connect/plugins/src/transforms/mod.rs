@@ -19,6 +19,7 @@ mod replace_field;
 mod routers;
 mod set_schema_metadata;
 mod structs;
+mod time_format;
 mod timestamp_converter;
 mod topic_cache;
 mod value_to_key;

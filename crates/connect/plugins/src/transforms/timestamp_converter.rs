@@ -1,4 +1,7 @@
 //! `TimestampConverter`: converts between strings, Unix times and the logical date types, in UTC.
+//!
+//! Kafka cuts every time to milliseconds, and takes every number for `unix.precision`. Here a time
+//! keeps its nanoseconds, and while that key is unset, a schema that names a unit decides.
 
 use std::time::UNIX_EPOCH;
 
@@ -8,19 +11,19 @@ use connect_api::data::{
     Value,
 };
 use connect_api::{Error, Result};
-use java::DateFormat;
 use java::calendar::MS_PER_DAY;
 
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
 use super::structs;
+use super::time_format::TimeFormat;
 use crate::{exception, schemas};
 
 const PURPOSE: &str = "converting timestamp formats";
 const TARGETS: &[&str] = &["string", "unix", "Date", "Time", "Timestamp"];
 const PRECISIONS: &[&str] = &["nanoseconds", "microseconds", "milliseconds", "seconds"];
-const NS_PER_MS: i64 = 1_000_000;
+pub(super) const NS_PER_MS: i128 = 1_000_000;
 
 pub(super) struct TimestampConverter {
     conversion: Conversion,
@@ -32,8 +35,9 @@ struct Conversion {
     field: Text,
     target: Schema,
     pattern: String,
-    format: DateFormat,
-    unix_unit_ns: i64,
+    format: TimeFormat,
+    /// `unix.precision`, if it is set.
+    unix_unit_ns: Option<i128>,
     /// Decides the century of two-digit years.
     created_ms: i64,
     nulls: Nulls,
@@ -71,9 +75,11 @@ impl Configurable for TimestampConverter {
             field: config.string("field").into(),
             target: target.build(),
             pattern: pattern.to_owned(),
-            format: DateFormat::new(pattern)
+            format: TimeFormat::new(pattern)
                 .map_err(|error| KeyError::invalid("format", pattern, &error.to_string()))?,
-            unix_unit_ns: 1000_i64.pow(finer_units.count() as u32),
+            unix_unit_ns: config
+                .is_set("unix.precision")
+                .then(|| 1000_i128.pow(finer_units.count() as u32)),
             created_ms: UNIX_EPOCH.elapsed().unwrap_or_default().as_millis() as i64,
             nulls: Nulls::of(config),
         };
@@ -89,11 +95,11 @@ impl PartTransform for TimestampConverter {
         let Self { conversion, schemas } = self;
         match &data.schema {
             None if data.value.is_null() || conversion.field.is_empty() => {
-                conversion.value(&data.value).map(SchemaAndValue::schemaless)
+                conversion.value(None, &data.value).map(SchemaAndValue::schemaless)
             }
             None => {
                 let mut map = MapCopy::of(data.value, PURPOSE)?;
-                map.update(&conversion.field, |value| conversion.value(&value))?;
+                map.update(&conversion.field, |value| conversion.value(None, &value))?;
                 Ok(map.finish())
             }
             Some(schema) if conversion.field.is_empty() => {
@@ -143,7 +149,7 @@ impl Conversion {
 
     fn typed_value(&self, schema: &Schema, value: &Value) -> Result<Value> {
         let is_expected = match (schema.logical_type(), &schema.kind) {
-            (Some(kind), _) if kind != LogicalType::Decimal => matches!(value, Value::Date(_)),
+            (Some(kind), _) if kind != LogicalType::Decimal => value.as_date().is_some(),
             (_, Type::String) => matches!(value, Value::String(_)),
             (_, Type::Int64) => matches!(value, Value::Int64(_)),
             _ => {
@@ -158,15 +164,22 @@ impl Conversion {
                 "Expected a timestamp of {schema}, but found {class}"
             )));
         }
-        self.value(value)
+        self.value(schema.name.as_deref(), value)
     }
 
-    fn value(&self, value: &Value) -> Result<Value> {
-        let at_ms = match value {
+    fn value(&self, schema_name: Option<&str>, value: &Value) -> Result<Value> {
+        let unit_ns = self.unix_unit_ns.unwrap_or(match schema_name {
+            Some("io.debezium.time.MicroTimestamp" | "io.debezium.time.MicroTime") => 1000,
+            Some("io.debezium.time.NanoTimestamp" | "io.debezium.time.NanoTime") => 1,
+            _ => NS_PER_MS,
+        });
+        let at_ns = match value {
             Value::Null => return Ok(Value::Null),
-            Value::Date(at_ms) => *at_ms,
-            Value::Int64(time) => change_unit(*time, self.unix_unit_ns, NS_PER_MS),
+            Value::Int64(time) => i128::from(*time) * unit_ns,
             Value::String(text) => self.parse(text)?,
+            _ if let Some((at_ms, nanoseconds)) = value.as_date() => {
+                i128::from(at_ms) * NS_PER_MS + i128::from(nanoseconds)
+            }
             _ => {
                 let class = value.java_class();
                 return Err(Error::data(format!(
@@ -174,17 +187,21 @@ impl Conversion {
                 )));
             }
         };
+        let at_ms = saturated(at_ns.div_euclid(NS_PER_MS));
+        let nanoseconds = at_ns.rem_euclid(NS_PER_MS) as u32;
         let time_of_day_ms = at_ms.rem_euclid(MS_PER_DAY);
         Ok(match self.target.logical_type() {
             Some(LogicalType::Date) => Value::Date(at_ms.wrapping_sub(time_of_day_ms)),
-            Some(LogicalType::Time) => Value::Date(time_of_day_ms),
-            Some(_) => Value::Date(at_ms),
-            None if self.target.kind == Type::String => self.format.format(at_ms).into(),
-            None => change_unit(at_ms, NS_PER_MS, self.unix_unit_ns).into(),
+            Some(LogicalType::Time) => Value::date(time_of_day_ms, nanoseconds),
+            Some(_) => Value::date(at_ms, nanoseconds),
+            None if self.target.kind == Type::String => {
+                self.format.format(at_ms, nanoseconds).into()
+            }
+            None => saturated(at_ns / unit_ns).into(),
         })
     }
 
-    fn parse(&self, text: &str) -> Result<i64> {
+    fn parse(&self, text: &str) -> Result<i128> {
         let pattern = &self.pattern;
         if pattern.is_empty() {
             return Err(Error::data(NO_FORMAT).with_class(exception::NULL_POINTER));
@@ -197,7 +214,7 @@ impl Conversion {
     }
 }
 
-/// As Java's `TimeUnit`: truncates toward zero, and saturates.
-const fn change_unit(time: i64, from_ns: i64, to_ns: i64) -> i64 {
-    if from_ns < to_ns { time / (to_ns / from_ns) } else { time.saturating_mul(from_ns / to_ns) }
+/// Java's `TimeUnit` saturates too.
+fn saturated(time: i128) -> i64 {
+    time.clamp(i64::MIN.into(), i64::MAX.into()) as i64
 }

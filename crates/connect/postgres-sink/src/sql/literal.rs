@@ -45,7 +45,8 @@ impl Literals {
         }
         // The server would read the digits as text: 120000 milliseconds as noon.
         if types.column.family == Family::Temporal && is_plain_number(types.schema) {
-            let remedy = "convert the field with the transform TimestampConverter";
+            let remedy = "convert the field with the transform TimestampConverter, and set its \
+                          unix.precision to the number's unit";
             return Err(Error::data(format!("a plain number is not a date or time; {remedy}")));
         }
         out.push('\'');
@@ -87,6 +88,20 @@ impl Literals {
             }
             (Value::Date(ms), FieldType::Time { .. }) => temporal::write_time(out, *ms, 1000),
             (Value::Date(ms), _) => temporal::write_timestamp(out, *ms, 1000, &self.time_zone),
+            (&Value::PreciseDate(ms, nanoseconds), FieldType::Time { .. }) => {
+                let units = ms.saturating_mul(1_000_000).saturating_add(nanoseconds.into());
+                temporal::write_time(out, units, 1_000_000_000)
+            }
+            (&Value::PreciseDate(ms, nanoseconds), _) => {
+                let fraction = ms.rem_euclid(1000) * 1_000_000 + i64::from(nanoseconds);
+                temporal::write_moment(
+                    out,
+                    ms.div_euclid(1000),
+                    fraction,
+                    1_000_000_000,
+                    &self.time_zone,
+                )
+            }
             (Value::String(text), FieldType::Iso(_)) => temporal::write_iso(out, text),
             (Value::String(text), _) if family == Family::Hstore => write_hstore(out, text),
             (Value::String(text), _) => out.write_str(text),

@@ -30,7 +30,6 @@ pub(super) fn write_time(out: &mut String, units: i64, units_per_second: i64) ->
     write!(out, "{sign}{hour:02}:{minute:02}:{second:02}.{fraction:0digits$}")
 }
 
-/// Writes the local time and its offset, which a column without a time zone ignores.
 pub(super) fn write_timestamp(
     out: &mut String,
     units: i64,
@@ -38,17 +37,29 @@ pub(super) fn write_timestamp(
     zone: &TimeZone,
 ) -> Result {
     match units {
-        INFINITY.. => return out.write_str("infinity"),
-        ..=NEGATIVE_INFINITY => return out.write_str("-infinity"),
-        _ => {}
+        INFINITY.. => out.write_str("infinity"),
+        ..=NEGATIVE_INFINITY => out.write_str("-infinity"),
+        _ => {
+            let seconds = units.div_euclid(units_per_second);
+            write_moment(out, seconds, units.rem_euclid(units_per_second), units_per_second, zone)
+        }
     }
-    let seconds = units.div_euclid(units_per_second);
+}
+
+/// Writes the local time and its offset, which a column without a time zone ignores.
+pub(super) fn write_moment(
+    out: &mut String,
+    seconds: i64,
+    fraction: i64,
+    units_per_second: i64,
+    zone: &TimeZone,
+) -> Result {
     let offset = jiff::Timestamp::from_second(seconds).map_or(0, |it| zone.to_offset(it).seconds());
     let local = seconds + i64::from(offset);
     let era = write_day(out, local.div_euclid(SECONDS_PER_DAY))?;
     out.push(' ');
     let time = local.rem_euclid(SECONDS_PER_DAY) * units_per_second;
-    write_time(out, time + units.rem_euclid(units_per_second), units_per_second)?;
+    write_time(out, time + fraction, units_per_second)?;
     let (sign, offset) = (if offset < 0 { '-' } else { '+' }, offset.abs());
     write!(out, "{sign}{:02}", offset / 3600)?;
     if offset % 3600 != 0 {

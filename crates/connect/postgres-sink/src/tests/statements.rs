@@ -77,6 +77,9 @@ fn times_keep_their_precision_and_era() {
     check(micros(), i64::MIN, "timestamp", "'-infinity'");
     check(micros(), 7_i64, "int8", "'7'");
     let timestamp = Schema::timestamp().build();
+    let precise = Value::date(-1, 456_000);
+    check(timestamp.clone(), precise, "timestamp", "'1970-01-01 05:29:59.999456000+05:30:00'");
+    check(Schema::time().build(), Value::date(1, 2000), "time", "'00:00:00.001002000'");
     check(timestamp, Value::Date(1), "timestamp", "'1970-01-01 05:30:00.001+05:30:00'");
     check(debezium(Type::Int32, "time.Date"), -719_163, "date", "'0001-12-31 BC'");
     check(debezium(Type::Int64, "time.MicroDuration"), -1_i64, "interval", "'-00:00:00.000001'");

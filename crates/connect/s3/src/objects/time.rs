@@ -34,7 +34,7 @@ impl TimeSource {
             Self::Field(name) => name,
         };
         let time_ms = field(&record.value.value, name).and_then(|value| match value {
-            Value::Date(ms) => Some(*ms),
+            Value::Date(ms) | Value::PreciseDate(ms, _) => Some(*ms),
             Value::String(text) => parse_iso(text),
             _ => value.as_i64(),
         });

@@ -59,7 +59,13 @@ impl Reader<'_> {
             (Kind::Primitive("int"), Some("time-millis")) => return Ok(Schema::time()),
             (Kind::Primitive("long"), Some("timestamp-millis")) => return Ok(Schema::timestamp()),
             (Kind::Primitive("int"), _) => integer_type(text("connect.type"), Type::Int32),
-            (Kind::Primitive("long"), _) => Type::Int64,
+            (Kind::Primitive("long"), logical) => {
+                let name = logical.and_then(time_name).filter(|_| text("connect.name").is_none());
+                return Ok(SchemaBuilder {
+                    name: name.map(Into::into),
+                    ..Schema::builder(Type::Int64)
+                });
+            }
             (Kind::Primitive("float"), _) => Type::Float32,
             (Kind::Primitive("double"), _) => Type::Float64,
             (Kind::Primitive("boolean"), _) => Type::Boolean,
@@ -198,6 +204,17 @@ impl Reader<'_> {
             Ok(default) => builder.default_value(default),
             Err(_) => builder,
         }
+    }
+}
+
+/// Debezium's name for a time that Connect has no type for. The name tells transforms and sinks the
+/// unit. Nanoseconds stay a plain number, because a column of a time type would round them.
+fn time_name(logical_type: &str) -> Option<&'static str> {
+    match logical_type {
+        "time-micros" => Some("io.debezium.time.MicroTime"),
+        "local-timestamp-millis" => Some("io.debezium.time.Timestamp"),
+        "timestamp-micros" | "local-timestamp-micros" => Some("io.debezium.time.MicroTimestamp"),
+        _ => None,
     }
 }
 

@@ -216,7 +216,9 @@ pub(super) fn value<'a>(
         Value::Int16(number) => ("int", Avro::Int((*number).into())),
         Value::Int32(number) => ("int", Avro::Int(*number)),
         Value::Int64(number) => ("long", Avro::Long(*number)),
-        Value::Date(at_ms) => ("long", Avro::Long(physical_time(schema, *at_ms)?)),
+        Value::Date(at_ms) | Value::PreciseDate(at_ms, _) => {
+            ("long", Avro::Long(physical_time(schema, *at_ms)?))
+        }
         Value::Float32(number) => ("float", Avro::Float(*number)),
         Value::Float64(number) => ("double", Avro::Double(*number)),
         Value::Boolean(is_true) => ("boolean", Avro::Boolean(*is_true)),

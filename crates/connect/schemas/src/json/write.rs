@@ -83,7 +83,7 @@ pub(super) fn value(options: Options, schema: Option<&Schema>, data: &Value) -> 
         Value::Int8(_) | Value::Int16(_) | Value::Int32(_) | Value::Int64(_) => {
             number(data.as_i64().ok_or_else(mismatch)?)
         }
-        Value::Date(at_ms) => number(physical_time(schema, *at_ms)?),
+        Value::Date(at_ms) | Value::PreciseDate(at_ms, _) => number(physical_time(schema, *at_ms)?),
         Value::Float32(real) => Json::Decimal(java::number::float(*real)),
         Value::Float64(real) => Json::double(*real),
         Value::Boolean(is_true) => Json::Bool(*is_true),

@@ -1,7 +1,8 @@
 //! The values of Protobuf messages in Connect's data model.
 //!
-//! Invariant: no value is lost. A field whose value Connect cannot hold is null, a time is cut to
-//! milliseconds, and the exact value of either goes to [`Extra`], as do extensions.
+//! Invariant: no value is lost. A field whose value Connect cannot hold is null, and the value goes
+//! to [`Extra`], as do extensions. A time with digits beyond milliseconds keeps them, and also goes
+//! there for the sinks that write milliseconds.
 
 use std::collections::BTreeMap;
 
@@ -69,8 +70,11 @@ impl Reader<'_> {
         if nanoseconds % NANOSECONDS_PER_MS != 0 {
             extra.keep(self.json_of(data)?);
         }
-        let at_ms = whole_ms.and_then(|it| it.checked_add(nanoseconds / NANOSECONDS_PER_MS));
-        at_ms.map(Value::Date).ok_or_else(|| DataError::new("a date or a time is out of range"))
+        let at_ms =
+            whole_ms.and_then(|it| it.checked_add(nanoseconds.div_euclid(NANOSECONDS_PER_MS)));
+        let date =
+            at_ms.map(|it| Value::date(it, nanoseconds.rem_euclid(NANOSECONDS_PER_MS) as u32));
+        date.ok_or_else(|| DataError::new("a date or a time is out of range"))
     }
 
     fn fields(

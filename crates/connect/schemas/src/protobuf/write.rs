@@ -271,21 +271,22 @@ fn single(options: Options, kind: &Kind, data: &Value) -> Converted<Proto> {
 
 fn logical(descriptor: &MessageDescriptor, data: &Value) -> Converted<DynamicMessage> {
     let int = |number: i64| number.try_into().map(Proto::I32).map_err(DataError::new);
-    let nanoseconds = |at_ms: i64| int(at_ms.rem_euclid(1000) * NANOSECONDS_PER_MS);
+    let rest = data.as_date().map_or(0, |(_, nanoseconds)| i64::from(nanoseconds));
+    let nanoseconds = |at_ms: i64| int(at_ms.rem_euclid(1000) * NANOSECONDS_PER_MS + rest);
     let values = match (descriptor.full_name(), data) {
         (DECIMAL, Value::Decimal(decimal)) => vec![
             Proto::Bytes(decimal_to_bytes(decimal).into()),
             Proto::U32(decimal.digits().try_into().map_err(DataError::new)?),
             int(decimal.fractional_digit_count())?,
         ],
-        (TIMESTAMP, &Value::Date(at_ms)) => {
+        (TIMESTAMP, &(Value::Date(at_ms) | Value::PreciseDate(at_ms, _))) => {
             vec![Proto::I64(at_ms.div_euclid(1000)), nanoseconds(at_ms)?]
         }
         (DATE, &Value::Date(at_ms)) if at_ms % MS_PER_DAY == 0 => {
             let (year, month, day) = date_of_day(at_ms / MS_PER_DAY);
             vec![int(year)?, int(month)?, int(day)?]
         }
-        (TIME, &Value::Date(at_ms)) => {
+        (TIME, &(Value::Date(at_ms) | Value::PreciseDate(at_ms, _))) => {
             let seconds = physical_time(Some(&Schema::time().build()), at_ms)? / 1000;
             vec![
                 int(seconds / 3600)?,

@@ -112,6 +112,14 @@ async fn every_type_survives_each_format_with_the_id_in_either_place() {
 }
 
 #[tokio::test]
+async fn a_protobuf_time_keeps_its_nanoseconds() {
+    let [_, _, mut protobuf] = Tested::all(&[]);
+    let time = Value::date(-1, 456_789);
+    let data = record("A", vec![("at", Schema::timestamp().build(), time.clone())]);
+    assert_eq!(protobuf.round_trip(&data).await.value.get("at"), Some(&time));
+}
+
+#[tokio::test]
 async fn protobuf_counts_a_null_that_becomes_an_empty_array() {
     let [_, _, mut protobuf] = Tested::all(&[]);
     let array = Schema::optional(Type::Array(Schema::required(Type::Int32)));

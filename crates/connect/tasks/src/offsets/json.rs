@@ -36,7 +36,7 @@ pub(crate) fn encode(map: &OffsetMap) -> Result<String> {
             Value::Array(_) => return Err(not_primitive(name, "ARRAY")),
             Value::Map(_) => return Err(not_primitive(name, "MAP")),
             Value::Struct(_) => return Err(not_primitive(name, "STRUCT")),
-            Value::Decimal(_) | Value::Date(_) => {
+            Value::Decimal(_) | Value::Date(_) | Value::PreciseDate(..) => {
                 return Err(not_primitive(name, "a logical type"));
             }
             _ => value.to_string(),

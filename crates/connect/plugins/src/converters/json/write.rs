@@ -59,11 +59,13 @@ impl Writer {
             (Value::Decimal(decimal), None) => {
                 out.extend_from_slice(logical::decimal_text(decimal).as_bytes());
             }
-            (Value::Date(at_ms), Some(schema)) => match schema.logical_type() {
-                Some(LogicalType::Date) => integer(logical::days(*at_ms)?, out),
-                Some(LogicalType::Time) => integer(logical::time_of_day_ms(*at_ms)?, out),
-                _ => integer(*at_ms, out),
-            },
+            (Value::Date(at_ms) | Value::PreciseDate(at_ms, _), Some(schema)) => {
+                match schema.logical_type() {
+                    Some(LogicalType::Date) => integer(logical::days(*at_ms)?, out),
+                    Some(LogicalType::Time) => integer(logical::time_of_day_ms(*at_ms)?, out),
+                    _ => integer(*at_ms, out),
+                }
+            }
             _ => {
                 let class = value.java_class();
                 return Err(Error::data(format!(
