@@ -1,12 +1,14 @@
 """Checks of the PostgreSQL sink that can share a worker and a database."""
 
 import base64
+import json
 import random
 import re
 import subprocess
 
 import certificates
 import topics
+from confluent_kafka import Producer
 from connect_worker import JSON_CONVERTER, connector_path
 from mocks import CommitDropper, serving
 from postgres import identifier
@@ -167,6 +169,21 @@ def extra_values_need_no_column(stage: Stage) -> None:
         stage.expect_rows("TABLE viewed ORDER BY 1", "1|4\n2|3\n3|5")
 
 
+def aborted_records_are_not_written(stage: Stage) -> None:
+    stage.produce("aborted", [])
+    producer = Producer({"bootstrap.servers": stage.cluster.bootstrap, "transactional.id": "aborting", "log_level": 0})
+    producer.init_transactions()
+    for number, end in enumerate([producer.abort_transaction, producer.commit_transaction]):
+        producer.begin_transaction()
+        producer.produce("aborted", json.dumps(struct(n=number)))
+        producer.flush()
+        end()
+    stage.jdbc_sink("aborted", {})
+    stage.jdbc_sink("aborted", {"consumer.override.isolation.level": "read_uncommitted", "table.name.format": "dirty"}, name="dirty")
+    stage.expect_rows("TABLE aborted", "1")
+    stage.expect_rows("TABLE dirty", "0\n1")
+
+
 def lost_commit_responses(stage: Stage) -> None:
     stage.produce("lost", [keyed(n, a=1) for n in range(1500)], partitions=2)
     with serving(CommitDropper(stage.db.port)) as proxy:
@@ -325,6 +342,7 @@ CHECKS = [
     placeholders_without_a_row,
     strict_columns_get_a_remedy,
     extra_values_need_no_column,
+    aborted_records_are_not_written,
     lost_commit_responses,
     stored_offsets_are_altered_and_reset,
     recreated_topic,

@@ -93,6 +93,8 @@ impl ConfiguredConnector {
         let defaults = [
             ("group.id", &*format!("connect-{}", self.name)),
             ("auto.offset.reset", "earliest"),
+            // Kafka's default would also pass the records of aborted transactions to a sink.
+            ("isolation.level", "read_committed"),
             ("allow.auto.create.topics", "true"),
         ];
         let mut properties =
