@@ -195,7 +195,7 @@ def memory_bytes(worker: Worker) -> int:
 
 
 def drops_are_counted(stage: Stage) -> None:
-    """The mock denies `HEAD` requests."""
+    """The mock denies `HEAD` requests, and this bucket lacks conditional writes."""
     address = f"127.0.0.1:{free_ports(1)}"
 
     def expect_drops(group: str, labels: str, count: int) -> None:
@@ -210,7 +210,7 @@ def drops_are_counted(stage: Stage) -> None:
     with Worker(stage.klamm, stage.scratch, "counting", properties, AWS_EC2_METADATA_DISABLED="true") as worker:
         worker.wait_until_healthy()
         stage.produce("unchecked", [(None, 1), (None, 2)])
-        worker.put("unchecked", stage.s3_config("unchecked") | {"store.url": stage.amazon.url, "s3.bucket.name": "unchecked"})
+        worker.put("unchecked", stage.s3_config("unchecked") | {"store.url": stage.amazon.url, "s3.bucket.name": "unconditional"})
         for topic in ("configs", "offsets", "status"):
             stage.produce(f"counting-{topic}", [(b"unknown", b"{")])
         expect_drops("task_error_metrics", 'connector="unchecked",task="0",reason="unchecked-object"', 2)

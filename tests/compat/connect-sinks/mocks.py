@@ -46,6 +46,7 @@ class Relay(BaseRequestHandler):
 class Amazon(ThreadingHTTPServer):
     """Records uploads, or refuses those to a bucket. It issues a role's name or a container's token as key id.
 
+    It denies reading, and the bucket `unconditional` lacks conditional writes.
     As a proxy, it accepts a tunnel to any address, and answers in it itself.
     """
 
@@ -79,6 +80,10 @@ class AmazonHandler(BaseHTTPRequestHandler):
         if refusal := self.server.refusals.get(self.path.split("/")[1]):
             self.server.refused.setdefault(unquote(self.path), body)
             self.respond(refusal[0], f"<Error><Code>{refusal[1]}</Code></Error>")
+        elif self.headers["If-None-Match"] and self.path.startswith("/unconditional/"):
+            self.respond(501, "<Error><Code>NotImplemented</Code></Error>")
+        elif self.headers["If-None-Match"] and unquote(self.path) in self.server.uploads:
+            self.respond(412, "<Error><Code>PreconditionFailed</Code></Error>")
         else:
             self.server.uploads[unquote(self.path)] = (self.headers, body)
             self.respond(200, "")

@@ -2,8 +2,10 @@
 
 import base64
 import random
+from email.message import Message
 
 from cluster import free_ports
+from connect_worker import connector_path
 from stage import JSON_FORMAT, PARTITIONER, Stage, expect
 from waiting import until
 
@@ -39,10 +41,32 @@ def odd_fields_keys_and_tombstones(stage: Stage) -> None:
 def multipart_upload(stage: Stage) -> None:
     values = [random.Random(n).randbytes(500_000) for n in range(24)]
     stage.produce("parts", [(None, value) for value in values])
-    stage.worker.put("earlier", stage.s3_config("parts") | BYTE_ARRAYS | {"flush.size": 13})
-    expect("an object to replace", lambda: stage.committed("earlier"), 13)
-    stage.s3_sink("parts", BYTE_ARRAYS | {"flush.size": 24, "s3.part.size": 5 << 20, "format.bytearray.separator": "\r\n"})
+    config = stage.s3_config("parts") | BYTE_ARRAYS | {"flush.size": 24, "s3.part.size": 5 << 20, "format.bytearray.separator": "\r\n"}
+    for name in ("parts", "same-replay"):
+        stage.worker.put(name, config)
+        expect(name, lambda name=name: stage.committed(name), 24)
+    stage.worker.put("other-replay", config | {"flush.size": 13})
+    stage.expect_failure("other-replay", "exists with other contents", "topics.dir")
     assert stage.objects("parts", 24) == {"partition=0/parts+0+0000000000.bin": b"\r\n".join([*values, b""])}
+
+
+def write_only_bucket_resumes_and_refuses_a_replay(stage: Stage) -> None:
+    """The first upload arrives although its task has failed."""
+    config = stage.s3_config("blind") | {"store.url": stage.amazon.url, "s3.bucket.name": "blind", "flush.size": 2}
+    stage.produce("blind", [(None, n) for n in range(4)])
+    stage.amazon.refusals["blind"] = (403, "AccessDenied")
+    stage.worker.put("blind", config)
+    stage.expect_failure("blind", "AccessDenied")
+    path = "/blind/topics/blind/partition=0/blind+0+0000000000.json"
+    stage.amazon.uploads[path] = (Message(), stage.amazon.refused[path])
+    del stage.amazon.refusals["blind"]
+    expect("the offset", lambda: stage.committed("blind"), 4)
+    stage.worker.put("blind-replay", config | {"flush.size": 3})
+    for _ in ("replay", "restart"):
+        stage.expect_failure("blind-replay", "lacks s3:GetObject to compare")
+        stage.worker.stop_connector("blind-replay")
+        stage.worker.call("PUT", connector_path("blind-replay", "/resume"))
+    assert [body for name, (_, body) in stage.amazon.uploads.copy().items() if name.startswith("/blind/")] == [b"0\n1\n", b"2\n3\n"]
 
 
 def recreated_topic_overwrites_nothing(stage: Stage) -> None:
@@ -128,6 +152,7 @@ def customer_key_completes_an_upload(stage: Stage) -> None:
     stage.s3_sink("keyed_parts", config | {"s3.sse.customer.key": base64.b64encode(bytes(32)).decode(), "s3.send.digest": True})
     headers = until("the completion", lambda: stage.amazon.completions.get("parts"))
     assert headers["x-amz-server-side-encryption-customer-key-md5"] == "cLyPS3KoaSFGi/joRB3OUQ==", str(headers)
+    assert headers["If-None-Match"] == "*", str(headers)
 
 
 def unsupported_s3_input(stage: Stage) -> None:
@@ -141,6 +166,7 @@ CHECKS = [
     default_layout_over_tls,
     odd_fields_keys_and_tombstones,
     multipart_upload,
+    write_only_bucket_resumes_and_refuses_a_replay,
     recreated_topic_overwrites_nothing,
     refusing_store_loses_nothing,
     late_upload_equals_its_replacement,

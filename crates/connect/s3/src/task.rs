@@ -4,7 +4,7 @@
 //! - A chunk is published only after its extent is committed, and a successor repeats that extent.
 //!   All uploads of a name thus have the same records, so a delayed request does no harm.
 //! - The extent stays committed until all objects of the chunk are published.
-//! - No object of a deleted topic, or with records that a truncation has removed, is overwritten.
+//! - No object is overwritten. If its name is taken, the extent is committed with that fact.
 //! - Records are accepted only when no upload is outstanding, which bounds the memory.
 
 use std::sync::Arc;
@@ -71,14 +71,21 @@ impl S3SinkTask {
             if outcomes.is_empty() {
                 return Ok(());
             }
-            match outcomes.into_iter().find_map(Result::err) {
+            let errors = outcomes.into_iter().filter_map(Result::err);
+            match errors.min_by_key(|error| !error.is_permanent()) {
                 None => self.retries = 0,
                 Some(error) if error.kind == ErrorKind::Retriable && self.retries < RETRIES_MAX => {
                     self.retries += 1;
                     tokio::time::sleep(self.retry_backoff).await;
                     return Err(error);
                 }
-                Some(error) if error.is_permanent() => return Err(error),
+                Some(error) if error.is_permanent() => {
+                    let (commits, _) = self.buffer.publishable(usize::MAX);
+                    if let Err(failure) = self.context.commit_with_metadata(commits).await {
+                        tracing::warn!("store that an object's name is taken: {failure}");
+                    }
+                    return Err(error);
+                }
                 Some(error) => return Err(Error::failed(error.message)),
             }
         }

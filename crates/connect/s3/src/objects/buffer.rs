@@ -13,7 +13,7 @@ use connect_api::sink::{Commits, SinkRecord};
 use connect_api::{Origin, Parts, Result, TopicPartition, Uuid};
 
 use super::body::Body;
-use super::chunk::{Chunk, Object, Rotation};
+use super::chunk::{Chunk, Object, Progress, Rotation};
 use super::encoder::{Encoder, Output};
 use super::extent::Extent;
 use super::naming::Naming;
@@ -142,11 +142,18 @@ impl Buffer {
             partition.drop_published();
             let room = count_max - selected.len();
             if let Some((extent, objects)) = partition.closed.front_mut().filter(|_| room > 0) {
+                extent.is_taken |= objects.iter().any(|it| it.progress == Progress::Taken);
                 commits.insert(
                     TopicPartition { topic: topic.to_string(), partition: *index },
                     extent.to_commit(),
                 );
-                selected.extend(objects.iter_mut().rev().filter(|it| !it.is_published).take(room));
+                selected.extend(
+                    objects
+                        .iter_mut()
+                        .rev()
+                        .filter(|it| it.progress != Progress::Published)
+                        .take(room),
+                );
             }
         }
         (commits, selected)
@@ -202,10 +209,15 @@ impl Partition {
     }
 
     fn close(&mut self) {
-        if let Some(chunk) = self.open.take() {
+        if let Some(mut chunk) = self.open.take() {
+            let may_be_uploaded = chunk.is_inherited && chunk.extent.covers(chunk.last_record);
+            if !chunk.is_inherited {
+                chunk.extent.last_epoch = chunk.last_record.map(|(_, epoch)| epoch);
+            }
             let mut objects: Vec<_> = chunk.directories.into_values().flatten().collect();
             for object in &mut objects {
                 object.body.finish();
+                object.may_be_uploaded = may_be_uploaded;
                 if let Some(last_record) = chunk.last_record {
                     object.lineage.close(last_record);
                 }
@@ -217,7 +229,7 @@ impl Partition {
     /// The objects of a chunk are published from the last to the first.
     fn drop_published(&mut self) {
         while let Some((_, objects)) = self.closed.front_mut() {
-            while objects.pop_if(|object| object.is_published).is_some() {}
+            while objects.pop_if(|object| object.progress == Progress::Published).is_some() {}
             if !objects.is_empty() {
                 return;
             }

@@ -55,9 +55,22 @@ pub(crate) struct Object {
     pub(crate) lineage: Lineage,
     /// The multipart upload and its uploaded parts.
     pub(crate) upload: Option<(MultipartId, Vec<PartId>)>,
-    /// Whether it may replace what the store has under its name.
-    pub(crate) is_checked: bool,
-    pub(crate) is_published: bool,
+    /// Whether a request of this task or of its predecessor may have published the object already.
+    pub(crate) may_be_uploaded: bool,
+    pub(crate) progress: Progress,
+}
+
+/// The sink's knowledge of an object's name in the bucket.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Progress {
+    Unchecked,
+    /// The name was free.
+    Checked,
+    /// An existing object has the records.
+    Redundant,
+    /// An existing object has other records.
+    Taken,
+    Published,
 }
 
 impl Chunk {
@@ -71,7 +84,7 @@ impl Chunk {
             rotation.interval_ms.filter(|_| rotation.time_source == TimeSource::Wallclock);
         let lifetime = scheduled.into_iter().chain(interval).min().unwrap_or(i64::MAX);
         Self {
-            extent: Extent { first_offset, last_offset: first_offset, start_ms: now_ms },
+            extent: Extent::new(first_offset, now_ms),
             is_inherited: false,
             record_count: 0,
             first_value: None,
@@ -135,6 +148,13 @@ impl Chunk {
 impl Object {
     pub(super) const fn new(path: Path, body: Body, topic_id: Option<Uuid>) -> Self {
         let lineage = Lineage { topic_id, epochs: None };
-        Self { path, body, lineage, upload: None, is_checked: false, is_published: false }
+        Self {
+            path,
+            body,
+            lineage,
+            upload: None,
+            may_be_uploaded: false,
+            progress: Progress::Unchecked,
+        }
     }
 }

@@ -22,7 +22,7 @@ pub(crate) struct Epochs {
     last_offset: i64,
     last: i32,
     /// Whether the object may have later records, of unknown epochs.
-    pub(crate) is_open: bool,
+    is_open: bool,
 }
 
 impl Lineage {
@@ -35,6 +35,11 @@ impl Lineage {
     /// Takes the offset and the leader epoch of the chunk's last record.
     pub(super) fn close(&mut self, (last_offset, last): (i64, i32)) {
         self.epochs = self.epochs.map(|it| Epochs { last_offset, last, is_open: false, ..it });
+    }
+
+    /// Whether an existing object with the same first offset may reach the end of this closed one.
+    pub(crate) fn may_end_within(self, existing: Epochs) -> bool {
+        existing.is_open || self.epochs.is_none_or(|own| own.last_offset <= existing.last_offset)
     }
 
     /// Whether an existing object with the same first offset may have records that are not in the

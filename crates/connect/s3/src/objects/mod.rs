@@ -11,7 +11,7 @@ mod time;
 
 pub(crate) use body::BodyConfig;
 pub(crate) use buffer::Buffer;
-pub(crate) use chunk::{Object, Rotation};
+pub(crate) use chunk::{Object, Progress, Rotation};
 pub(crate) use encoder::{Encoder, Encoding, Output, RecordPart, Tombstones};
 pub(crate) use lineage::{Epochs, Lineage};
 pub(crate) use naming::{Naming, Partitioner};

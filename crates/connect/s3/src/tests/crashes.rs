@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 
-use connect_api::drops::Drops;
 use connect_api::sink::{Offsets, SinkContext, SinkTask};
 use connect_api::{Result, TopicPartition};
 use proptest::collection::vec;
@@ -31,6 +30,9 @@ fn write_large(world: &Arc<World>, count: usize, put_size: usize) -> Result<()> 
         let line = world.log_identity(it).leader_epoch.unwrap().to_string().repeat(1 << 20);
         it.record.value.value = line.as_str().into();
     }
+    // Aborting an upload has a timeout.
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build().unwrap();
+    let _timers = runtime.enter();
     let mut task = world.task(settings);
     records.chunks(put_size).try_for_each(|put| run(task.put_at(put, 0)))
 }
@@ -50,7 +52,7 @@ fn a_successor_keeps_the_extent_even_without_its_last_record() {
     assert!(pre_commit(&mut task, 3).is_empty());
     run(task.put_at(&[], 0)).unwrap();
     assert_eq!(Vec::from_iter(pre_commit(&mut task, 3).into_values()), [3]);
-    assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n"]);
+    assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n2\n"]);
 }
 
 #[test]
@@ -105,13 +107,32 @@ fn a_truncation_after_the_first_part_overwrites_no_object() {
 }
 
 #[test]
-fn a_tail_that_the_preceding_epoch_replaces_is_counted() {
-    let (world, drops) = (World::new(), Drops::default());
-    drops.install();
-    for (epoch_start, count) in [(7, None), (8, Some(1)), (8, Some(1))] {
-        world.epoch_start.store(epoch_start, Relaxed);
-        write_large(&world, 8, 1).unwrap();
-        assert_eq!(drops.counts().get("overwritten-object").copied(), count);
+fn a_tail_that_the_preceding_epoch_replaces_overwrites_no_object() {
+    let world = World::new();
+    world.epoch_start.store(7, Relaxed);
+    write_large(&world, 8, 1).unwrap();
+    let objects = world.objects();
+    world.epoch_start.store(8, Relaxed);
+    assert!(write_large(&world, 8, 1).unwrap_err().is_permanent());
+    assert!(world.objects() == objects, "the object was overwritten");
+}
+
+#[test]
+fn a_replay_with_other_records_stops_also_after_a_restart() {
+    for is_of_another_sink in [false, true] {
+        let (world, mut records) = (World::new(), records(&["0", "1", "2"]));
+        run(world.task("flush.size=2").put_at(&records, 0)).unwrap();
+        world.reset_offsets();
+        if is_of_another_sink {
+            world.remove_metadata();
+        }
+        records.remove(1);
+        for _ in ["replay", "restart"] {
+            let error = run(world.task("flush.size=2").put_at(&records, 0)).unwrap_err();
+            assert!(error.is_permanent() && error.message.contains("topics.dir"), "{error}");
+        }
+        run(world.task("flush.size=2 topics.dir=u").put_at(&records, 0)).unwrap();
+        assert_eq!(Vec::from_iter(world.objects().into_values()), ["0\n1\n", "0\n2\n"]);
     }
 }
 
@@ -132,10 +153,10 @@ fn a_multipart_object_is_repeated_across_a_leader_change() {
 #[test]
 fn a_leader_change_duplicates_no_uncommitted_object_of_another_sink() {
     let world = World::new();
+    world.epoch_start.store(7, Relaxed);
     write_large(&world, 16, 1).unwrap();
     world.remove_metadata();
     world.reset_offsets();
-    world.epoch_start.store(7, Relaxed);
     write_large(&world, 16, 1).unwrap();
     assert_eq!(large_counts(&world), [8, 8]);
 }

@@ -47,6 +47,8 @@ impl World {
             creating: self.store.clone(),
             continuing: self.store.clone(),
             completing: self.store.clone(),
+            completing_if_absent: self.store.clone(),
+            lacks_conditions: false.into(),
             is_write_only: false.into(),
         };
         let mut task = S3SinkTask::new(config(settings).unwrap(), bucket, self.clone());

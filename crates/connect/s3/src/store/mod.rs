@@ -1,4 +1,9 @@
 //! Uploads of objects. A failed call leaves the object so that the same call resumes it.
+//!
+//! Each upload has the condition `If-None-Match: *`, so the store itself refuses to overwrite an
+//! object. The condition needs no permission to read.
+
+mod existing;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -6,22 +11,19 @@ use std::time::Duration;
 
 use connect_api::drops;
 use connect_api::{ConfigMap, Error, Result, Secret};
-use flate2::Crc;
 use futures_util::future::join_all;
-use hyper::header::{HeaderMap, HeaderName, HeaderValue};
+use hyper::header::{HeaderMap, HeaderName, HeaderValue, IF_NONE_MATCH};
 use object_store::aws::AmazonS3Builder;
 use object_store::multipart::MultipartStore;
-use object_store::{Attribute, Attributes, ClientOptions, GetOptions, ObjectStore};
+use object_store::{Attribute, Attributes, ClientOptions, ObjectStore, PutMode, PutOptions};
 use objects::aws::{CredentialsConfig, amazon_endpoint, bucket_endpoint, summarize};
 use objects::http::Http;
 
-use crate::objects::{Epochs, Lineage, Object};
+use crate::objects::{Lineage, Object, Progress};
 
 const RESPONSE_BYTES_MAX: usize = 1 << 20;
 /// Short, because a rebalance waits for it.
 const ABORT_TIMEOUT: Duration = Duration::from_secs(2);
-
-const WRITE_ONLY: &str = "the sink lacks s3:GetObject or s3:ListBucket";
 
 /// The user-defined metadata with the [`Lineage`] of an object.
 const TOPIC_ID: Attribute = Attribute::Metadata(std::borrow::Cow::Borrowed("klamm-topic-id"));
@@ -48,6 +50,10 @@ pub(crate) struct Bucket {
     pub(crate) continuing: Arc<dyn Store>,
     /// To complete an upload with checksums, S3 needs the key of SSE-C, which `object_store` omits.
     pub(crate) completing: Arc<dyn Store>,
+    /// As `completing`, with the condition, which `object_store` omits too.
+    pub(crate) completing_if_absent: Arc<dyn Store>,
+    /// Whether the store has answered that it does not implement the condition.
+    pub(crate) lacks_conditions: AtomicBool,
     /// Whether the store has denied reading an object's metadata.
     pub(crate) is_write_only: AtomicBool,
 }
@@ -77,106 +83,77 @@ impl Bucket {
             store.map_err(|error| Error::config(format!("configure the S3 client: {error}")))
         };
         let acl = config.acl.clone().map(|acl| (HeaderName::from_static("x-amz-acl"), acl));
+        let mut if_absent = config.customer_key.clone();
+        if_absent.insert(IF_NONE_MATCH, HeaderValue::from_static("*"));
         Ok(Self {
             creating: build(HeaderMap::from_iter(acl))?,
             continuing: build(HeaderMap::new())?,
             completing: build(config.customer_key.clone())?,
+            completing_if_absent: build(if_absent)?,
+            lacks_conditions: AtomicBool::new(false),
             is_write_only: AtomicBool::new(false),
         })
     }
 
-    /// Fails if publishing the object would destroy one with other records.
-    pub(crate) async fn check_name(&self, object: &mut Object) -> Result<()> {
-        if !object.is_checked {
-            self.compare_with_existing(object).await?;
-            object.is_checked = true;
+    /// Makes a closed object visible, unless the bucket has its records already.
+    pub(crate) async fn publish(&self, object: &mut Object) -> Result<()> {
+        if object.progress != Progress::Redundant && self.create(object).await? {
+            object.upload = None;
         }
+        self.abort_upload(object).await;
+        object.progress = Progress::Published;
         Ok(())
     }
 
-    async fn compare_with_existing(&self, object: &Object) -> Result<()> {
-        use object_store::Error::{NotFound, PermissionDenied};
-        let Object { path, lineage, .. } = object;
-        let report_unchecked = |cause: &str| {
-            drops::report("unchecked-object", || {
-                format!("{cause}, so {path} may overwrite records that the topic no longer has")
-            });
-            Ok(())
-        };
-        let Some(topic_id) = lineage.topic_id else {
-            return report_unchecked("the broker reports no topic id");
-        };
-        if self.is_write_only.load(Ordering::Relaxed) {
-            return report_unchecked(WRITE_ONLY);
-        }
-        let head = GetOptions { head: true, ..GetOptions::default() };
-        let existing = match self.continuing.get_opts(path, head).await {
-            Ok(existing) => existing,
-            Err(NotFound { .. }) => return Ok(()),
-            Err(PermissionDenied { .. }) => {
-                self.is_write_only.store(true, Ordering::Relaxed);
-                return report_unchecked(WRITE_ONLY);
-            }
-            Err(error) => return Err(classify(error)),
-        };
-        let (size, attributes) = (existing.meta.size, existing.attributes);
-        let epochs = attributes.get(&EPOCHS).and_then(|it| Epochs::parse(it));
-        let report_overwritten = |clause: &str| {
-            tracing::warn!("overwriting the object {path}, {clause}");
-            drops::count("overwritten-object", 1);
-            Ok(())
-        };
-        let may_be_lost = epochs.is_some_and(|it| lineage.may_lack_records_of(it));
-        let conflict = match attributes.get(&TOPIC_ID) {
-            None => return report_overwritten("whose topic is unknown"),
-            Some(id) if **id != topic_id.to_string() => {
-                "belongs to an earlier topic of the same name"
-            }
-            Some(_) if may_be_lost || epochs.is_some_and(|it| it.is_open) => {
-                if size == object.body.parts_bytes && self.has_same_checksum(object).await? {
-                    return Ok(());
-                }
-                if !may_be_lost {
-                    return report_overwritten("whose contents differ: records may be lost");
-                }
-                "has records that the topic may have lost in a truncation"
-            }
-            Some(_) => return Ok(()),
-        };
-        Err(Error::permanent(format!(
-            "the object {path} {conflict}: set another topics.dir, or move the old objects and run \
-            `klamm connectors restart`"
-        )))
-    }
-
-    /// Reads the existing object with the name and the size of this closed one.
-    async fn has_same_checksum(&self, Object { path, body, .. }: &Object) -> Result<bool> {
-        let mut checksum = Crc::default();
-        for start in (0..body.parts_bytes).step_by(RESPONSE_BYTES_MAX) {
-            let range = start..body.parts_bytes.min(start + RESPONSE_BYTES_MAX as u64);
-            let options = GetOptions { range: Some(range.into()), ..GetOptions::default() };
-            let response = self.continuing.get_opts(path, options).await.map_err(classify)?;
-            checksum.update(&response.bytes().await.map_err(classify)?);
-        }
-        Ok(checksum.sum() == body.checksum.sum())
-    }
-
-    /// Makes a closed object visible.
-    pub(crate) async fn publish(&self, object: &mut Object) -> Result<()> {
+    /// Returns false if an existing object stands for this one.
+    async fn create(&self, object: &mut Object) -> Result<bool> {
+        use object_store::Error::{AlreadyExists, Generic, NotModified, Precondition};
         if object.upload.is_some() || object.body.parts.len() > 1 {
             self.upload_parts(object).await?;
         }
-        let Object { path, body, upload, lineage, .. } = &*object;
-        let outcome = match upload {
-            Some((id, parts)) => self.completing.complete_multipart(path, id, parts.clone()).await,
-            None => {
-                let payload = body.parts.front().cloned().unwrap_or_default();
-                self.creating.put_opts(path, payload, attributes(*lineage).into()).await
+        let is_conditional = !self.lacks_conditions.load(Ordering::Relaxed);
+        let mut outcome = self.send(object, is_conditional).await;
+        if is_conditional && outcome.as_ref().is_err_and(|it| has_status(it, "501 Not Implemented"))
+        {
+            self.lacks_conditions.store(true, Ordering::Relaxed);
+            outcome = self.send(object, false).await;
+        }
+        match outcome {
+            Ok(()) => Ok(true),
+            // Another request for this name is in progress, and may still fail.
+            Err(error) if has_status(&error, "409 Conflict") => Err(classify(error)),
+            Err(AlreadyExists { .. } | NotModified { .. } | Precondition { .. }) => {
+                self.accept_existing(object).await.map(|()| false)
             }
+            Err(error) => {
+                // The store may have executed a request whose response is lost.
+                object.may_be_uploaded |= matches!(error, Generic { .. });
+                Err(classify(error))
+            }
+        }
+    }
+
+    async fn send(&self, object: &Object, is_conditional: bool) -> object_store::Result<()> {
+        let Object { path, body, upload, lineage, .. } = object;
+        let (completing, mode) = if is_conditional {
+            (&self.completing_if_absent, PutMode::Create)
+        } else {
+            (&self.completing, PutMode::Overwrite)
         };
-        outcome.map_err(classify)?;
-        (object.upload, object.is_published) = (None, true);
-        Ok(())
+        if !is_conditional && object.progress == Progress::Unchecked {
+            drops::report("unchecked-object", || {
+                format!(
+                    "{path} may replace an object, because the store lacks conditional writes and \
+                     the sink lacks s3:GetObject or s3:ListBucket"
+                )
+            });
+        }
+        if let Some((id, parts)) = upload {
+            return completing.complete_multipart(path, id, parts.clone()).await.map(drop);
+        }
+        let payload = body.parts.front().cloned().unwrap_or_default();
+        let options = PutOptions { mode, ..attributes(*lineage).into() };
+        self.creating.put_opts(path, payload, options).await.map(drop)
     }
 
     pub(crate) async fn upload_parts(&self, object: &mut Object) -> Result<()> {
@@ -199,16 +176,22 @@ impl Bucket {
     }
 
     /// Frees the uploaded parts of objects that will not be published.
-    pub(crate) async fn abort(&self, objects: Vec<Object>) {
-        let abort = async |Object { path, upload, .. }| {
-            let Some((id, _)) = upload else { return };
-            let request = self.continuing.abort_multipart(&path, &id);
-            if !matches!(tokio::time::timeout(ABORT_TIMEOUT, request).await, Ok(Ok(()))) {
-                tracing::warn!("an incomplete multipart upload of {path} may remain in the bucket");
-            }
-        };
-        join_all(objects.into_iter().map(abort)).await;
+    pub(crate) async fn abort(&self, mut objects: Vec<Object>) {
+        join_all(objects.iter_mut().map(|object| self.abort_upload(object))).await;
     }
+
+    async fn abort_upload(&self, Object { path, upload, .. }: &mut Object) {
+        let Some((id, _)) = upload.take() else { return };
+        let request = self.continuing.abort_multipart(path, &id);
+        if !matches!(tokio::time::timeout(ABORT_TIMEOUT, request).await, Ok(Ok(()))) {
+            tracing::warn!("an incomplete multipart upload of {path} may remain in the bucket");
+        }
+    }
+}
+
+/// `object_store` shows the status of a response only in its message.
+fn has_status(error: &object_store::Error, status: &str) -> bool {
+    error.to_string().contains(&format!("status code: {status}"))
 }
 
 fn attributes(Lineage { topic_id, epochs }: Lineage) -> Attributes {
