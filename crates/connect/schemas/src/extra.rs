@@ -109,7 +109,10 @@ fn extended(schema: &Schema, is_relaxed: bool) -> Schema {
     while schema.field(&name).is_some() {
         name.push('_');
     }
-    fields.push(Field::new(name, free_form("object").optional().build()));
+    fields.push(Field::new(
+        name,
+        free_form("object").optional().parameter(EXTRA_FIELD, "true").build(),
+    ));
     SchemaBuilder { kind: Type::Struct(fields), default: Value::Null, ..schema.to_builder() }
         .build()
 }

@@ -6,7 +6,6 @@ use connect_api::config::{ConfigDef, Importance, ParsedConfig};
 use connect_api::data::{BigDecimal, Nulls, SchemaAndValue, Text, Type, Value};
 use connect_api::{Error, Result};
 
-use super::extra;
 use super::keys::{self, Configurable};
 use super::maps::MapCopy;
 use super::part::{PartTransform, Rest};
@@ -60,13 +59,14 @@ impl PartTransform for MaskField {
             return Ok(map.finish());
         }
         let source = structs::require(data.value, PURPOSE)?;
-        let source = extra::change_pointers(source, |pointer| {
-            let is_masked = self.fields.iter().any(|name| extra::below(pointer, name).is_some());
-            (!is_masked).then(|| pointer.to_owned())
-        });
         let schema = source.schema().clone();
         let values = structs::convert(source, &schema, self.nulls, |field, value| {
-            if self.fields.contains(&field.name) { self.mask(&value) } else { Ok(value) }
+            match value {
+                _ if !self.fields.contains(&field.name) => Ok(value),
+                // A struct has no zero, and Kafka fails.
+                Value::Struct(_) if field.schema.is_optional => Ok(Value::Null),
+                _ => self.mask(&value),
+            }
         })?;
         Ok(structs::assemble(&schema, values))
     }

@@ -4,7 +4,6 @@
 //! a schema optional, and how they order the entries of a map. Those details are kept.
 
 mod cast;
-mod extra;
 mod extract_field;
 mod flatten;
 mod headers;

@@ -7,7 +7,6 @@ use connect_api::data::{Nulls, Schema, SchemaAndValue, SchemaCache, Text, Value}
 use connect_api::{Error, Result};
 use protocol::Collect;
 
-use super::extra;
 use super::keys::{self, Configurable};
 use super::maps;
 use super::part::{PartTransform, Rest};
@@ -67,7 +66,6 @@ impl PartTransform for ReplaceField {
         if data.schema.is_some() {
             let source = structs::require(data.value, PURPOSE)?;
             let schema = source.schema().clone();
-            let source = extra::change_pointers(source, |it| self.rules.new_pointer(&schema, it));
             let derive = || self.rules.project(&schema);
             return self.projections.get_or_derive(&schema, derive)?.apply(source, self.nulls);
         }
@@ -100,19 +98,6 @@ impl Rules {
                 .ok_or_else(|| Error::data(format!("{name} is not a valid field name")))
         });
         Ok(Projection { sources: sources.collect::<Result<_>>()?, schema: target })
-    }
-
-    /// The pointer of an extra value after the replacement, unless its field is removed.
-    fn new_pointer(&self, schema: &Schema, pointer: &str) -> Option<String> {
-        let declared = schema.fields().iter().map(|field| &*field.name);
-        let mut removed = declared.filter(|name| !self.is_kept(name));
-        let is_within = |name: &str| extra::below(pointer, name).is_some();
-        if removed.any(is_within) || self.excluded.iter().any(|name| is_within(name)) {
-            return None;
-        }
-        let rename =
-            |(old, new): (&Text, &Text)| Some(extra::pointer_to(new, extra::below(pointer, old)?));
-        Some(self.new_names.iter().find_map(rename).unwrap_or_else(|| pointer.to_owned()))
     }
 
     fn is_kept(&self, name: &str) -> bool {

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use connect_api::Uuid;
-use connect_api::data::Schema;
+use connect_api::data::{Schema, Type};
 use java::calendar::MS_PER_DAY;
 use jiff::tz::TimeZone;
 use object_store::MultipartId;
@@ -121,7 +121,7 @@ impl Chunk {
         schema: Option<&Schema>,
     ) -> bool {
         let Some((first_ms, first_schema)) = &self.first_value else { return false };
-        first_schema.as_ref() != schema
+        !is_same_version(first_schema.as_ref(), schema)
             || rotation.interval_ms.is_some_and(|it| time_ms.saturating_sub(*first_ms) >= it)
             || (rotation.is_per_directory && !self.directories.contains_key(directory))
     }
@@ -157,4 +157,30 @@ impl Object {
             progress: Progress::Unchecked,
         }
     }
+}
+
+/// Whether two records have the same schema at their source. A converter changes the schema of a
+/// record with extra values: it adds their field, and may make the other fields optional.
+fn is_same_version(one: Option<&Schema>, other: Option<&Schema>) -> bool {
+    one == other
+        || one.zip(other).is_some_and(|(one, other)| {
+            (has_extra_field(one) || has_extra_field(other)) && is_alike(one, other)
+        })
+}
+
+fn has_extra_field(schema: &Schema) -> bool {
+    schema.fields().iter().any(|field| field.is_extra() || has_extra_field(&field.schema))
+}
+
+fn is_alike(one: &Schema, other: &Schema) -> bool {
+    let (Type::Struct(_), Type::Struct(_)) = (&one.kind, &other.kind) else {
+        return one.kind == other.kind && one.name == other.name;
+    };
+    let [mut own, mut others] =
+        [one, other].map(|schema| schema.fields().iter().filter(|field| !field.is_extra()));
+    (&one.name, one.version) == (&other.name, other.version)
+        && own.all(|own| {
+            others.next().is_some_and(|it| it.name == own.name && is_alike(&own.schema, &it.schema))
+        })
+        && others.next().is_none()
 }

@@ -117,3 +117,18 @@ fn an_invalid_value_is_rejected_by_its_key() {
         );
     }
 }
+
+#[test]
+fn extra_values_end_no_object_but_another_field_does() {
+    use connect_api::data::{EXTRA_FIELD, Field, Schema, SchemaAndValue, Struct, Type};
+    let (world, mut records) = (World::new(), records(&["0"; 4]));
+    let names = [&["a"][..], &["a", EXTRA_FIELD], &["a"], &["a", "b", EXTRA_FIELD]];
+    for (it, names) in records.iter_mut().zip(names) {
+        let fields = names.iter().map(|name| Field::new(*name, Schema::optional(Type::String)));
+        let schema = Schema::required(Type::Struct(fields.collect()));
+        it.record.value = SchemaAndValue::new(schema.clone(), Struct::new(schema, Vec::new()));
+    }
+    run(world.task("flush.size=9").put_at(&records, 0)).unwrap();
+    let objects = Vec::from_iter(world.objects().into_values());
+    assert_eq!(objects, ["{\"a\":null}\n{\"a\":null,\"_klamm_extra\":null}\n{\"a\":null}\n"]);
+}

@@ -2,6 +2,7 @@
 
 mod context;
 mod errors;
+mod extra;
 mod pipeline;
 #[cfg(test)]
 pub(crate) mod testing;

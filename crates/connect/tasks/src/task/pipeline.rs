@@ -11,6 +11,7 @@ use tokio::time::sleep;
 
 use super::context::{Backoff, TaskContext};
 use super::errors::{Failure, Stage};
+use super::extra::ExtraValues;
 use crate::catalog::{Interface, distinct_items};
 use crate::connector::ConfiguredConnector;
 
@@ -152,6 +153,9 @@ impl Pipeline {
         mut record: Record,
         origin: Option<&Origin>,
     ) -> Result<Option<Record>, Failure> {
+        let has_readers = [Parts::KEY, Parts::VALUE].iter().any(|it| self.inspected.contains(*it));
+        let extra =
+            if has_readers { ExtraValues::take(&mut record) } else { ExtraValues::default() };
         for Transform { stage, transformation, predicate, is_negated } in &mut self.transforms {
             let failed = |error| stage.failure(error);
             if let Some(predicate) = predicate
@@ -164,6 +168,7 @@ impl Pipeline {
                 None => return Ok(None),
             }
         }
+        extra.restore(&mut record);
         Ok(Some(record))
     }
 }
