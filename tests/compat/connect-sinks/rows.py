@@ -119,20 +119,19 @@ def bad_rows_are_isolated(stage: Stage) -> None:
 
 
 def placeholders_without_a_row(stage: Stage) -> None:
-    """Row 1 has nulls to keep, row 2 is missing, and the changes of row 3 are a replay."""
+    """Row 1 has nulls to keep, the changes of row 3 are a replay, and row 4 is missing."""
     text = "__debezium_unavailable_value"
     fields = {"t": text, "j": text, "b": ({"type": "bytes"}, base64.b64encode(text.encode()).decode())}
     fields["a"] = ({"type": "array", "items": {"type": "string"}}, [text])
     numbers = ({"type": "array", "items": {"type": "int32"}}, list(text.encode()))
     stage.db.sql("CREATE TABLE toast (id int PRIMARY KEY, t varchar(9000), j jsonb, b bytea, a text[], n int[]); INSERT INTO toast VALUES (1)")
-    stage.produce("toast", [keyed(1, n=numbers, **fields), keyed(2, **fields), keyed(3, n=numbers, **fields), keyed(3)])
+    stage.produce("toast", [keyed(1, n=numbers, **fields), keyed(3, n=numbers, **fields), keyed(3)])
     stage.jdbc_sink("toast", UPSERT)
-    stage.expect_rows("SELECT id, t, j, encode(b, 'escape'), a FROM toast ORDER BY 1", f'1||||\n2|{text}|"{text}"|{text}|{{{text}}}')
-    expect("the warning", lambda: 'placeholder to "toast"' in stage.worker.log(), True)
-    stage.produce("toast", [keyed(4, t="new", n=numbers)])
-    stage.expect_failure("toast", "offset 4", "REPLICA IDENTITY FULL")
-    stage.db.sql("INSERT INTO toast (id, n) VALUES (4, '{7}')")
-    stage.expect_rows("SELECT t, n FROM toast WHERE id = 4", "new|{7}")
+    stage.expect_rows("TABLE toast", "1|||||")
+    stage.produce("toast", [keyed(4, t=text, j="7")])
+    stage.expect_failure("toast", "offset 3", "REPLICA IDENTITY FULL")
+    stage.db.sql("INSERT INTO toast (id, t) VALUES (4, 'old')")
+    stage.expect_rows("SELECT t, j FROM toast WHERE id = 4", "old|7")
 
 
 def strict_columns_get_a_remedy(stage: Stage) -> None:

@@ -17,9 +17,9 @@ use connect_postgres::{Cause, DatabaseError};
 
 use super::catalog::Catalog;
 use super::offsets::{Ranges, StoredOffsets, partition_of};
-use super::session::{Session, cell};
+use super::session::Session;
 use crate::config::SinkConfig;
-use crate::sql::{Batch, Layout, MARKED_COLUMN, Mapping, NO_MARKER};
+use crate::sql::{Batch, Layout, MISSING_VALUE, Mapping};
 
 pub(crate) struct Writer {
     pub(crate) config: SinkConfig,
@@ -65,7 +65,7 @@ impl Writer {
     pub(crate) async fn write(&mut self, records: &[SinkRecord]) -> Result<()> {
         let (session, mut catalog) = reconnect(self.connected.take(), &self.config).await?;
         let transaction = self.begin(&session, &mut catalog, records).await?;
-        if transaction.batch.placeholders.may_fail {
+        if transaction.batch.has_placeholders {
             // A replay would fail once a later batch has deleted the row.
             self.context.request_commit();
         }
@@ -178,12 +178,14 @@ impl<'a> Transaction<'a> {
             };
             let action = format!("write to table {}", self.batch.table_of(&rows[0]));
             match (rows, error.cause) {
-                ([row], Cause::Row) if error.message.contains(NO_MARKER) => {
+                ([row], Cause::Row) if error.message.contains(MISSING_VALUE) => {
                     if row.record.record.headers.iter().any(|it| it.key == UNREAD_ROW_HEADER) {
                         self.unread.push(row.record);
                     } else if !self.batch.is_deleted_later(row) {
-                        context
-                            .report(row.record, Error::data(format!("{action}: {NO_MARKER}")))?;
+                        context.report(
+                            row.record,
+                            Error::data(format!("{action}: {MISSING_VALUE}")),
+                        )?;
                     }
                 }
                 ([row], cause) if cause != Cause::Unavailable => {
@@ -232,20 +234,7 @@ impl<'a> Transaction<'a> {
     }
 
     async fn commit(&mut self) -> Result<(), DatabaseError> {
-        let mut sql = take(&mut self.prefix);
-        if self.batch.placeholders.may_mark {
-            sql += &format!("SELECT c FROM current_setting('{MARKED_COLUMN}',true) c WHERE c<>'';");
-        }
-        let rows = self.session.run(&(sql + "COMMIT")).await?;
-        // Without that query, the rows are those of the prefix.
-        for row in rows.iter().filter(|_| self.batch.placeholders.may_mark) {
-            drops::count("placeholder", 1);
-            let column = cell::<String>(row, 0)?;
-            tracing::warn!(
-                "wrote the placeholder to {column}, because the record lacks the value and the \
-                 row was missing; set REPLICA IDENTITY FULL on the source table"
-            );
-        }
+        self.session.run(&(take(&mut self.prefix) + "COMMIT")).await?;
         if !self.batch.rounded.is_empty() {
             drops::count("rounded-column", self.batch.rounded.len() as u64);
         }

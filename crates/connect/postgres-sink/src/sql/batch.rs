@@ -14,7 +14,7 @@ use connect_postgres::quote_literal;
 
 use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
-use super::placeholder::{current_value, is_placeholder, marker};
+use super::placeholder::{current_value, is_placeholder};
 
 /// A request exceeds this size only if it has a single row.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
@@ -25,18 +25,10 @@ pub(crate) struct Batch<'a> {
     /// The text of all rows.
     text: String,
     pub(crate) rows: Vec<Row<'a>>,
-    pub(crate) placeholders: Placeholders,
+    /// Whether an upsert takes a value from the existing row, and so fails without that row.
+    pub(crate) has_placeholders: bool,
     /// The tables and columns for which the server will round a value.
     pub(crate) rounded: BTreeSet<(String, String)>,
-}
-
-/// The kinds of placeholders among the upserts of a batch.
-#[derive(Clone, Copy, Default)]
-pub(crate) struct Placeholders {
-    /// A missing row gets a marker.
-    pub(crate) may_mark: bool,
-    /// A missing row is an error.
-    pub(crate) may_fail: bool,
 }
 
 pub(crate) struct Row<'a> {
@@ -54,7 +46,7 @@ struct RowWriter<'a> {
     layout: &'a Layout<'a>,
     record: &'a SinkRecord,
     out: &'a mut String,
-    placeholders: &'a mut Placeholders,
+    has_placeholders: &'a mut bool,
     rounded: &'a mut BTreeSet<(String, String)>,
 }
 
@@ -65,7 +57,7 @@ impl<'a> Batch<'a> {
             layouts: Vec::new(),
             text: String::new(),
             rows: Vec::new(),
-            placeholders: Placeholders::default(),
+            has_placeholders: false,
             rounded: BTreeSet::new(),
         }
     }
@@ -85,7 +77,7 @@ impl<'a> Batch<'a> {
             layout,
             record,
             out: &mut self.text,
-            placeholders: &mut self.placeholders,
+            has_placeholders: &mut self.has_placeholders,
             rounded: &mut self.rounded,
         };
         if let Some(key) = layout.keys.iter().find(|key| key.value(record, self.mapping).is_null())
@@ -226,20 +218,22 @@ impl RowWriter<'_> {
         if !is_placeholder(&value, &self.mapping.placeholder) {
             return self.write_constant(column, &value);
         }
-        let (name, marker) = (&column.name, marker(&self.mapping.placeholder, column.column_type));
+        let name = &column.name;
         let expression = match self.mapping.insert_mode {
-            InsertMode::Insert => marker.ok_or_else(|| {
-                let remedy = "use upsert, or set REPLICA IDENTITY FULL on the source table";
-                Error::data(format!("column {name} cannot hold the placeholder; {remedy}"))
-            })?,
+            InsertMode::Insert => {
+                return Err(Error::data(format!(
+                    "the record has only a placeholder for column {name}; set REPLICA IDENTITY \
+                     FULL on the source table. To store the placeholder itself, set \
+                     klamm.unavailable.value.placeholder to an empty value"
+                )));
+            }
             InsertMode::Update => name.clone(),
             InsertMode::Upsert => {
-                self.placeholders.may_mark |= marker.is_some();
-                self.placeholders.may_fail |= marker.is_none();
+                *self.has_placeholders = true;
                 let start = self.out.len();
                 self.write_condition()?;
                 let condition = self.out.split_off(start);
-                current_value(&self.layout.table, name, &condition, marker.as_deref())
+                current_value(&self.layout.table, name, &condition)
             }
         };
         self.out.push_str(&expression);

@@ -213,7 +213,7 @@ fn write_hstore(out: &mut String, text: &str) -> fmt::Result {
 }
 
 /// Quotes an element of an array or an `hstore`.
-pub(super) fn write_element(out: &mut String, text: &str) {
+fn write_element(out: &mut String, text: &str) {
     out.push('"');
     for character in text.chars() {
         if matches!(character, '"' | '\\') {

@@ -22,7 +22,7 @@ pub(crate) use layout::Layout;
 pub(crate) use literal::Literals;
 pub(crate) use mapping::{InsertMode, KeyMode, Mapping};
 pub(crate) use names::Names;
-pub(crate) use placeholder::{MARKED_COLUMN, NO_MARKER};
+pub(crate) use placeholder::MISSING_VALUE;
 pub(crate) use relaxing::Declaration;
 pub(crate) use table::{Table, TableColumn};
 pub(crate) use types::ColumnType;

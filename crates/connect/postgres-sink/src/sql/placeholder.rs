@@ -1,22 +1,19 @@
 //! Debezium's placeholder for a large value that an update did not change.
 //!
-//! Invariant: a value that the target lacks becomes a marker, which is the placeholder's text, or
-//! an error. It never becomes null or a number, which would look real. After a change of the key
-//! it is not copied from the old row, because a replay could find another row under that key.
+//! Invariant: the placeholder is never stored. A value that the target lacks is an error, because
+//! the placeholder, a null or a number would look real. After a change of the key, the value is
+//! not copied from the old row, because a replay could find another row under that key.
 
 use connect_api::data::Value;
 use connect_api::data::logical::decimal_to_bytes;
-use connect_postgres::quote_literal;
 use java::calendar::MS_PER_DAY;
 
-use super::literal::write_element;
-use super::types::{ColumnType, Family, FieldType};
+use super::types::FieldType;
 
-/// A setting of the transaction that names the last column which an upsert gave a marker.
-pub(crate) const MARKED_COLUMN: &str = "klamm.marked_column";
-/// The error for a column whose type has no marker.
-pub(crate) const NO_MARKER: &str = "the record has only a placeholder for a value that the target \
-    lacks; copy the row from the source table, and set REPLICA IDENTITY FULL on that table";
+/// The error for a row that the table lacks.
+pub(crate) const MISSING_VALUE: &str = "the record has only a placeholder for a value that the \
+    target lacks; copy the row from the source table, and set REPLICA IDENTITY FULL on that table. \
+    If the source has deleted the row since, insert any row with its key";
 /// The form of the default placeholder in a `uuid[]`: its name-based UUID.
 const UUID_PLACEHOLDER: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 
@@ -59,36 +56,14 @@ pub(super) fn is_placeholder(value: &Value, placeholder: &str) -> bool {
     }
 }
 
-/// The marker as a constant, if the type can hold text.
-pub(super) fn marker(placeholder: &str, column: ColumnType) -> Option<String> {
-    let mut text = match column.family {
-        Family::Text | Family::Xml => placeholder.to_owned(),
-        Family::Bytes => placeholder.replace('\\', r"\\"),
-        Family::Json => serde_json::Value::from(placeholder).to_string(),
-        Family::Hstore => format!("{0}=>{0}", element(placeholder)),
-        _ => return None,
-    };
-    if column.is_array {
-        text = format!("{{{}}}", element(&text));
-    }
-    Some(quote_literal(&text))
-}
-
-/// An expression for the value of `column` in the row with `condition`, or else for its marker.
-pub(super) fn current_value(
-    table: &str,
-    column: &str,
-    condition: &str,
-    marker: Option<&str>,
-) -> String {
-    let name = quote_literal(&format!("{table}.{column}"));
-    let otherwise = match marker {
-        Some(marker) => format!("set_config('{MARKED_COLUMN}',{name},true)<>'' THEN {marker}"),
-        // SQL cannot raise an error. The subquery defers this failing cast until it is reached.
-        None => format!("(SELECT '{NO_MARKER}')::bool THEN NULL"),
-    };
+/// An expression for the value of `column` in the row with `condition`. It fails without that row.
+pub(super) fn current_value(table: &str, column: &str, condition: &str) -> String {
     let row = format!("FROM {table}{condition}");
-    format!("CASE WHEN EXISTS(SELECT {row}) THEN (SELECT {column} {row}) WHEN {otherwise} END")
+    // SQL cannot raise an error. The subquery defers this failing cast until it is reached.
+    format!(
+        "CASE WHEN EXISTS(SELECT {row}) THEN (SELECT {column} {row}) \
+         WHEN (SELECT '{MISSING_VALUE}')::bool THEN NULL END"
+    )
 }
 
 /// The byte that an element of an array can stand for.
@@ -98,12 +73,6 @@ fn number(item: &Value) -> Option<f64> {
         Value::Date(ms) => Some(*ms as f64),
         _ => item.as_f64().or_else(|| Some(item.as_i64()? as f64)),
     }
-}
-
-fn element(text: &str) -> String {
-    let mut quoted = String::new();
-    write_element(&mut quoted, text);
-    quoted
 }
 
 #[cfg(test)]

@@ -48,8 +48,6 @@ pub(super) enum Family {
     BytesDomain,
     Hstore,
     Text,
-    Xml,
-    Json,
     /// A geometric type other than `point`.
     Shape,
     #[default]
@@ -115,9 +113,7 @@ impl ColumnType {
             "bytea domain" => Family::BytesDomain,
             "hstore" => Family::Hstore,
             "text" | "varchar" | "bpchar" | "citext" | "tsvector" => Family::Text,
-            "xml" => Family::Xml,
             "box" | "circle" | "line" | "lseg" | "path" | "polygon" => Family::Shape,
-            "json" | "jsonb" => Family::Json,
             _ => Family::Other,
         };
         Self { family, is_array, precision: Precision::of(name, modifier) }

@@ -102,13 +102,13 @@ fn debeziums_encodings_are_decoded() {
 }
 
 #[test]
-fn an_inserted_placeholder_is_text_or_an_error() {
-    let settings = "klamm.unavailable.value.placeholder=?";
-    let insert = |column| sql(settings, text(), column, &[(1, "?".into())]);
-    for (column, marker) in [("text", "'?'"), ("jsonb", r#"'"?"'"#), ("_bytea", r#"'{"?"}'"#)] {
-        assert!(insert(column).unwrap().ends_with(&format!(",{marker});")), "{column}");
+fn an_inserted_placeholder_is_an_error_unless_detection_is_off() {
+    for column in ["text", "jsonb", "_int4"] {
+        let insert = |settings| sql(settings, text(), column, &[(1, "?".into())]);
+        let error = insert("klamm.unavailable.value.placeholder=?").unwrap_err();
+        assert!(error.message.contains("REPLICA IDENTITY FULL"), "{error}");
+        assert!(insert("klamm.unavailable.value.placeholder=").unwrap().ends_with(",'?');"));
     }
-    assert!(insert("_int4").unwrap_err().message.contains("REPLICA IDENTITY FULL"));
 }
 
 #[test]
