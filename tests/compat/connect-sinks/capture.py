@@ -10,6 +10,7 @@ from pathlib import Path
 from cluster import free_ports
 from connect_worker import Properties
 from postgres import literal
+from rows import UPSERT
 from stage import Stage, expect
 
 EXAMPLE = Path(__file__).resolve().parents[3] / "examples/cdc"
@@ -151,6 +152,26 @@ def types_survive_capture(stage: Stage, table: str = "customers", converters: Pr
     assert f'"{table}_copy" rounds' not in stage.worker.log()
 
 
+def start_copy(stage: Stage, table: str, source: Properties, sink: Properties) -> None:
+    """Copies a table to TABLE_copy, which the sink creates."""
+    stage.produce(f"{table}.public.{table}", [])
+    names = dict.fromkeys(("topic.prefix", "slot.name", "publication.name"), table)
+    selection = {"table.include.list": f"public.{table}", "publication.autocreate.mode": "filtered"}
+    stage.worker.put(f"{table}-source", stage.db.source_config() | names | selection | dict(source))
+    unwrap = {"transforms": "row", "transforms.row.type": "io.debezium.transforms.ExtractNewRecordState"}
+    stage.jdbc_sink(f"{table}.public.{table}", UPSERT | unwrap | {"table.name.format": f"{table}_copy", **sink}, name=table)
+
+
+def shapes_need_no_postgis(stage: Stage) -> None:
+    """The first row does not show the type of the last column."""
+    stage.db.sql("""CREATE TABLE shapes (id int PRIMARY KEY, a polygon, b circle, c box, d polygon);
+        INSERT INTO shapes VALUES (1, '((0,0),(0,1),(1,1))', '<(1,2),3>', '(3,4),(1,2)', NULL)""")
+    start_copy(stage, "shapes", {}, {})
+    stage.expect_rows("TABLE shapes_copy", stage.db.sql("TABLE shapes"))
+    stage.db.sql("UPDATE shapes SET d = a")
+    stage.expect_rows("SELECT id, a, b, c, d::polygon FROM shapes_copy", stage.db.sql("TABLE shapes"))
+
+
 @contextmanager
 def typed(stage: Stage, example: Path, **variables: str) -> Iterator[Callable[[str], str]]:
     """Runs an example, and types the statements of its README into its psql. The result runs more."""
@@ -195,4 +216,4 @@ def outbox_example(stage: Stage) -> None:
     assert events == readme_block(folder, "text"), events
 
 
-CHECKS = [types_survive_capture, example, outbox_example]
+CHECKS = [types_survive_capture, shapes_need_no_postgis, example, outbox_example]

@@ -302,6 +302,26 @@ def differences_are_named(stage: Stage) -> None:
         stage.expect_log(text)
 
 
+def created_columns_hold_each_value_or_stop(stage: Stage) -> None:
+    """Each error names a statement that lets the sink continue, and no record is skipped."""
+    def row(key: int, kinds: tuple[str, str], *values: object) -> tuple[object, object]:
+        types = [{"type": kinds[0]}, {"type": kinds[1]}, {"type": "string", "name": "io.debezium.data.Json"}]
+        return keyed(key, **dict(zip("xnj", zip(types, values, strict=True), strict=True)))
+
+    stage.produce("created", [row(1, ("float", "int32"), 0.5, 1, "1")])
+    stage.jdbc_sink("created", UPSERT | {"errors.tolerance": "all"})
+    stage.expect_rows("TABLE created", "1|0.5|1|1")
+    for key, values, action in [
+        (2, (0.123456789012, 1, "1"), '"x" TYPE float8 USING "x"::float8'),
+        (3, (0.5, 2**40, "1"), '"n" TYPE int8 USING "n"::int8'),
+        (4, (0.5, 1, r'"\u0000"'), '"j" TYPE json USING "j"::json'),
+    ]:
+        stage.produce("created", [row(key, ("double", "int64"), *values)])
+        stage.expect_failure("created", f'`ALTER TABLE "created" ALTER {action}`')
+        stage.db.sql(f"ALTER TABLE created ALTER {action}")
+        stage.expect_rows(f"SELECT x, n, j FROM created WHERE id = {key}", "|".join(map(str, values)))
+
+
 def logins_and_certificates(stage: Stage) -> None:
     stage.db.sql("CREATE ROLE alice SUPERUSER LOGIN")
     stage.produce("tls", [keyed(1, a=1)])
@@ -349,6 +369,7 @@ CHECKS = [
     altered_offsets_of_a_topic_that_returns_with_fewer_partitions,
     idle_offset_of_an_earlier_release_gets_its_topic_id,
     differences_are_named,
+    created_columns_hold_each_value_or_stop,
     logins_and_certificates,
     unsupported_jdbc_input,
 ]

@@ -5,11 +5,12 @@
 use std::collections::{HashMap, HashSet};
 
 use connect_api::drops;
+use connect_api::sink::SinkRecord;
 use connect_api::{Error, Result};
 use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
 
 use super::session::{Session, cell};
-use crate::sql::{ColumnType, Declaration, Layout, Mapping, Table, TableColumn};
+use crate::sql::{CREATED_COMMENT, ColumnType, Declaration, Layout, Mapping, Table, TableColumn};
 
 /// Bounds the cache when table names contain a date.
 const TABLES_MAX: usize = 10_000;
@@ -41,6 +42,13 @@ impl Catalog {
         }
         if self.tables.len() >= TABLES_MAX {
             *self = Self::default();
+        }
+        if layout.has_unknown_shapes() {
+            let postgis =
+                session.transact("SELECT FROM pg_type WHERE oid = to_regtype('geometry')");
+            if postgis.await?.is_empty() {
+                layout.create_unknown_shapes_as_text();
+            }
         }
         // Another task may create the table first, with fewer columns: create, add, relax, read.
         for _ in 0..5 {
@@ -87,10 +95,11 @@ impl Catalog {
         &self,
         mapping: &Mapping,
         layout: &Layout<'_>,
+        record: &SinkRecord,
         error: &DatabaseError,
     ) -> Error {
         match self.tables.get(&layout.table) {
-            Some(table) => table.explain(layout, mapping, error),
+            Some(table) => table.explain(layout, mapping, record, error),
             None => Error::data(error.to_string()),
         }
     }
@@ -135,7 +144,9 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
          rtrim(format_type(atttypid, NULL), '[]'), (own_not_null IS TRUE AND NOT EXISTS ( \
            SELECT FROM pg_index WHERE indrelid = attrelid AND (indisprimary OR indisreplident) \
            AND attnum = ANY (indkey)))::text, (own_default IS TRUE)::text, \
-         ((own_type = atttypid) IS TRUE)::text \
+         ((own_type = atttypid) IS TRUE)::text, \
+         ((atttypmod < 0 AND col_description(attrelid, attnum) = '{CREATED_COMMENT}') \
+           IS TRUE)::text \
          FROM resolved JOIN pg_type ON oid = atttypid AND typtype <> 'd' \
          LEFT JOIN LATERAL (SELECT a.atttypid, a.attnotnull, a.atthasdef \
            FROM pg_attribute a JOIN pg_class c ON c.oid = a.attrelid AND relkind IN ('r', 'p') \
@@ -164,6 +175,7 @@ pub(super) async fn describe(session: &Session, table: &str) -> Result<Option<Ta
                 rejects_null: cell(row, 10)?,
                 has_default: cell(row, 11)?,
                 is_plain: cell(row, 12)?,
+                is_created: cell(row, 13)?,
             },
         };
         columns.insert(quote_identifier(&cell::<String>(row, 0)?), column);

@@ -112,7 +112,7 @@ impl Writer {
                 outcome => outcome?,
             }
         }
-        for (table, column) in &transaction.batch.rounded {
+        for (table, column) in &transaction.batch.rounding.declared {
             catalog.warn_once(format!(
                 "column {column} of table {table} rounds the values of its field; change its type"
             ));
@@ -135,7 +135,7 @@ impl Writer {
 impl<'a> Transaction<'a> {
     /// Writes all records. Returns false after a rollback, if a record or a table is at fault.
     async fn try_commit(mut self) -> Result<bool> {
-        if self.rejected.is_empty() {
+        if self.rejected.is_empty() && self.batch.rounding.error.is_none() {
             match self.write_and_commit().await {
                 Ok(()) => return Ok(true),
                 Err(error) if error.cause == Cause::Unavailable => {
@@ -157,6 +157,7 @@ impl<'a> Transaction<'a> {
         catalog: &Catalog,
         mapping: &Mapping,
     ) -> Result<()> {
+        self.batch.rounding.error.take().map_or(Ok(()), Err)?;
         for (record, error) in take(&mut self.rejected) {
             context.report(record, error)?;
         }
@@ -189,7 +190,8 @@ impl<'a> Transaction<'a> {
                     }
                 }
                 ([row], cause) if cause != Cause::Unavailable => {
-                    let explained = catalog.explain(mapping, self.batch.layout_of(row), &error);
+                    let explained =
+                        catalog.explain(mapping, self.batch.layout_of(row), row.record, &error);
                     let message = format!("{action}: {}", explained.message);
                     match (cause, explained.kind) {
                         (Cause::Row, ErrorKind::Data) => {
@@ -235,8 +237,8 @@ impl<'a> Transaction<'a> {
 
     async fn commit(&mut self) -> Result<(), DatabaseError> {
         self.session.run(&(take(&mut self.prefix) + "COMMIT")).await?;
-        if !self.batch.rounded.is_empty() {
-            drops::count("rounded-column", self.batch.rounded.len() as u64);
+        if !self.batch.rounding.declared.is_empty() {
+            drops::count("rounded-column", self.batch.rounding.declared.len() as u64);
         }
         for SinkRecord { origin, .. } in take(&mut self.unread) {
             drops::report("unread-row", || {

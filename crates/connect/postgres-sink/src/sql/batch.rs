@@ -15,6 +15,7 @@ use connect_postgres::quote_literal;
 use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
 use super::placeholder::{current_value, is_placeholder};
+use super::relaxing::rounding_error;
 
 /// A request exceeds this size only if it has a single row.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
@@ -27,8 +28,16 @@ pub(crate) struct Batch<'a> {
     pub(crate) rows: Vec<Row<'a>>,
     /// Whether an upsert takes a value from the existing row, and so fails without that row.
     pub(crate) has_placeholders: bool,
-    /// The tables and columns for which the server will round a value.
-    pub(crate) rounded: BTreeSet<(String, String)>,
+    pub(crate) rounding: Rounding,
+}
+
+/// The values of a batch that the server would round.
+#[derive(Default)]
+pub(crate) struct Rounding {
+    /// The tables and columns that the user has declared.
+    pub(crate) declared: BTreeSet<(String, String)>,
+    /// The error for a column that the sink has created. The batch must then not be written.
+    pub(crate) error: Option<Error>,
 }
 
 pub(crate) struct Row<'a> {
@@ -47,7 +56,7 @@ struct RowWriter<'a> {
     record: &'a SinkRecord,
     out: &'a mut String,
     has_placeholders: &'a mut bool,
-    rounded: &'a mut BTreeSet<(String, String)>,
+    rounding: &'a mut Rounding,
 }
 
 impl<'a> Batch<'a> {
@@ -58,7 +67,7 @@ impl<'a> Batch<'a> {
             text: String::new(),
             rows: Vec::new(),
             has_placeholders: false,
-            rounded: BTreeSet::new(),
+            rounding: Rounding::default(),
         }
     }
 
@@ -78,7 +87,7 @@ impl<'a> Batch<'a> {
             record,
             out: &mut self.text,
             has_placeholders: &mut self.has_placeholders,
-            rounded: &mut self.rounded,
+            rounding: &mut self.rounding,
         };
         if let Some(key) = layout.keys.iter().find(|key| key.value(record, self.mapping).is_null())
         {
@@ -253,7 +262,11 @@ impl RowWriter<'_> {
         let start = self.out.len();
         let written = self.mapping.literals.write(self.out, value, column.conversion());
         if column.column_type.precision.rounds(&self.out[start..], column.column_type.is_array) {
-            self.rounded.insert((self.layout.table.clone(), column.name.clone()));
+            let table = &self.layout.table;
+            match column.exact_type {
+                Some(exact) => self.rounding.error = Some(rounding_error(table, column, exact)),
+                None => _ = self.rounding.declared.insert((table.clone(), column.name.clone())),
+            }
         }
         written.map_err(|error| Error::data(format!("write column {}: {error}", column.name)))
     }

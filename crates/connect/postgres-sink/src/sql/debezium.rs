@@ -1,7 +1,7 @@
 //! Debezium's encodings of values that Connect has no type for.
 
-use connect_api::data::Value;
 use connect_api::data::logical::{decimal_from_bytes, decimal_text};
+use connect_api::data::{Schema, Value};
 
 use super::types::Family;
 
@@ -27,6 +27,18 @@ pub(super) fn unknown_text(bytes: &[u8], column: Family) -> Option<&str> {
 
 pub(super) fn point(value: &Value) -> Option<String> {
     Some(format!("({:?},{:?})", value.get("x")?.as_f64()?, value.get("y")?.as_f64()?))
+}
+
+/// The built-in geometric type of a value. Four of them share a schema with PostGIS's `geometry`.
+pub(super) fn shape_type(schema: &Schema, value: &Value) -> Option<&'static str> {
+    match schema.name.as_deref()?.strip_prefix("io.debezium.data.geometry.")? {
+        "Circle" => Some("circle"),
+        "Line" => Some("line"),
+        _ => {
+            let name = value.get("extensions")?.get("type")?.as_str()?;
+            ["box", "lseg", "path", "polygon"].into_iter().find(|it| *it == name)
+        }
+    }
 }
 
 /// A circle, a line, or a figure in little-endian WKB whose extensions name its PostgreSQL type.

@@ -7,6 +7,7 @@ use connect_api::data::{EXTRA_FIELD, Schema, SchemaAndValue, Type, Value, is_ext
 use connect_api::sink::SinkRecord;
 use connect_api::{Error, Record, Result};
 
+use super::debezium;
 use super::literal::Conversion;
 use super::mapping::{KeyMode, Mapping};
 use super::types::{ColumnType, FieldType};
@@ -32,6 +33,11 @@ pub(super) struct Column {
     pub(super) column_type: ColumnType,
     /// Whether the column is `GENERATED ALWAYS AS IDENTITY`, which no update may set.
     pub(super) is_identity: bool,
+    /// If the sink has created the column, the type to advise when a value would be rounded. A
+    /// column that the user has declared may round.
+    pub(super) exact_type: Option<&'static str>,
+    /// The type for a new column, if the schema does not decide it.
+    pub(super) new_type: Option<&'static str>,
     pub(super) field_type: FieldType,
     source: Source,
 }
@@ -64,7 +70,10 @@ impl<'a> Layout<'a> {
             let selected = &mapping.value_fields;
             if selected.is_empty() || selected.iter().any(|name| **name == *field.name) {
                 let source = Source::ValueField(index);
-                values.push(Column::new(mapping, &field.name, &field.schema, source)?);
+                let column = Column::new(mapping, &field.name, &field.schema, source)?;
+                let sample = record.value.value.as_struct().map(|it| &it.values()[index]);
+                let new_type = sample.and_then(|it| debezium::shape_type(&field.schema, it));
+                values.push(Column { new_type, ..column });
             }
         }
         values.retain(|column| keys.iter().all(|key| key.name != column.name));
@@ -93,6 +102,31 @@ impl<'a> Layout<'a> {
                 self.values.extend(Column::new(mapping, EXTRA_FIELD, &schema, Source::Null));
             }
             _ => {}
+        }
+    }
+
+    /// The geometric columns whose type the sample does not show, because its value is null.
+    fn unknown_shapes(&self) -> impl Iterator<Item = usize> {
+        let is_unknown =
+            |column: &Column| match (column.source, self.sample.value.value.as_struct()) {
+                (Source::ValueField(index), Some(fields)) => {
+                    column.schema.field("extensions").is_some()
+                        && column.field_type == FieldType::Geometry
+                        && fields.values()[index].is_null()
+                }
+                _ => false,
+            };
+        (0..self.values.len()).filter(move |index| is_unknown(&self.values[*index]))
+    }
+
+    pub(crate) fn has_unknown_shapes(&self) -> bool {
+        self.unknown_shapes().next().is_some()
+    }
+
+    /// Without PostGIS, only text holds each of the types that share Debezium's `Geometry`.
+    pub(crate) fn create_unknown_shapes_as_text(&mut self) {
+        for index in Vec::from_iter(self.unknown_shapes()) {
+            self.values[index].new_type = Some("text");
         }
     }
 
@@ -133,6 +167,8 @@ impl Column {
             schema: schema.clone(),
             column_type: ColumnType::default(),
             is_identity: false,
+            exact_type: None,
+            new_type: None,
             field_type: FieldType::of(schema),
             source,
         })

@@ -120,8 +120,11 @@ impl Literals {
                 &debezium::variable_scale_decimal(value).ok_or(fmt::Error)?,
                 family,
             ),
-            (Value::Struct(_), _) if family == Family::Shape => {
-                out.write_str(&debezium::shape(value).ok_or(fmt::Error)?)
+            (Value::Struct(_), _)
+                if family == Family::Shape
+                    && let Some(text) = debezium::shape(value) =>
+            {
+                out.write_str(&text)
             }
             (Value::Struct(_), FieldType::Point) => {
                 out.write_str(&debezium::point(value).ok_or(fmt::Error)?)

@@ -24,5 +24,5 @@ pub(crate) use mapping::{InsertMode, KeyMode, Mapping};
 pub(crate) use names::Names;
 pub(crate) use placeholder::MISSING_VALUE;
 pub(crate) use relaxing::Declaration;
-pub(crate) use table::{Table, TableColumn};
+pub(crate) use table::{CREATED_COMMENT, Table, TableColumn};
 pub(crate) use types::ColumnType;

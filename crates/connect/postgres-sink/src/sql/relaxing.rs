@@ -5,6 +5,7 @@
 
 use connect_api::Error;
 use connect_api::data::{Schema, Type};
+use connect_api::sink::SinkRecord;
 use connect_postgres::DatabaseError;
 
 use super::layout::{Column, Layout};
@@ -14,6 +15,7 @@ use super::types::sql_type;
 
 const NOT_NULL_VIOLATION: &str = "23502";
 const UNIQUE_VIOLATION: &str = "23505";
+const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 const NO_MATCHING_CONSTRAINT: &str = "42P10";
 /// The length header that the modifier of a `numeric` includes.
 const MODIFIER_OFFSET: i32 = 4;
@@ -31,6 +33,8 @@ pub(crate) struct Declaration {
     pub(crate) has_default: bool,
     /// False for a domain, a view's column, and a generated column. The sink retypes none of them.
     pub(crate) is_plain: bool,
+    /// Whether the sink has chosen the type. Such a column must hold every value exactly.
+    pub(crate) is_created: bool,
 }
 
 impl Table {
@@ -49,13 +53,10 @@ impl Table {
         &self,
         layout: &Layout<'_>,
         mapping: &Mapping,
+        record: &SinkRecord,
         error: &DatabaseError,
     ) -> Error {
         let (code, message) = (error.code.as_deref().unwrap_or_default(), &error.message);
-        let setting = |helps| match helps && !mapping.relaxes_columns {
-            true => ", or set klamm.auto.relax=true",
-            false => "",
-        };
         match code {
             NOT_NULL_VIOLATION => {
                 let Some(statement) =
@@ -65,7 +66,7 @@ impl Table {
                 };
                 let text = format!(
                     "{error}; if the source has changed, run `{statement}`{}",
-                    setting(true)
+                    relax_advice(mapping, true)
                 );
                 let is_written = layout.columns().any(|it| names_column(message, &it.name));
                 if is_written { Error::data(text) } else { Error::failed(text) }
@@ -80,29 +81,52 @@ impl Table {
                     Vec::from_iter(layout.keys.iter().map(|key| key.name.as_str())).join(",");
                 Error::failed(format!("{error}; give the table the primary key ({keys})"))
             }
-            _ if code.starts_with("22") => {
-                let mut is_widening = true;
-                let retypings = layout.columns().filter_map(|column| {
-                    let declared = &self.0.get(&column.name)?.declaration;
-                    let wanted = sql_type(&column.schema);
-                    let is_meant = message.contains(&declared.type_label);
-                    let wider = wider_type(declared, column);
-                    let new = wider
-                        .or((declared.type_name != wanted).then_some(wanted))
-                        .filter(|_| is_meant)?;
-                    is_widening &= wider.is_some() && declared.is_plain;
-                    Some(retype(column, new))
-                });
-                Error::data(match alter(layout, retypings) {
-                    Some(statement) => format!(
-                        "{error}; if the source's type has changed, run `{statement}`{}",
-                        setting(is_widening)
-                    ),
-                    None => error.to_string(),
-                })
-            }
+            UNTRANSLATABLE_CHARACTER => self.explain_nul(layout, mapping, record, error),
+            _ if code.starts_with("22") => self.explain_type(layout, mapping, error),
             _ => Error::data(error.to_string()),
         }
+    }
+
+    fn explain_type(&self, layout: &Layout<'_>, mapping: &Mapping, error: &DatabaseError) -> Error {
+        let (mut is_widening, mut is_created) = (true, false);
+        let retypings = layout.columns().filter_map(|column| {
+            let declared = &self.0.get(&column.name)?.declaration;
+            let wanted = sql_type(&column.schema);
+            let is_meant = error.message.contains(&declared.type_label);
+            let wider = wider_type(declared, column);
+            let new =
+                wider.or((declared.type_name != wanted).then_some(wanted)).filter(|_| is_meant)?;
+            is_widening &= wider.is_some() && declared.is_plain;
+            is_created |= wider.is_some() && declared.is_created;
+            Some(retype(column, new))
+        });
+        let Some(statement) = alter(layout, retypings) else {
+            return Error::data(error.to_string());
+        };
+        let setting = relax_advice(mapping, is_widening);
+        let text = format!("{error}; if the source's type has changed, run `{statement}`{setting}");
+        if is_created { Error::failed(text) } else { Error::data(text) }
+    }
+
+    /// `json` keeps the escape sequence of the character NUL, which `jsonb` refuses.
+    fn explain_nul(
+        &self,
+        layout: &Layout<'_>,
+        mapping: &Mapping,
+        record: &SinkRecord,
+        error: &DatabaseError,
+    ) -> Error {
+        let columns = Vec::from_iter(layout.columns().filter(|column| {
+            let text = column.value(record, mapping).to_string();
+            self.0.get(&column.name).is_some_and(|it| it.declaration.type_name == "jsonb")
+                && (text.contains(r"\u0000") || text.contains('\0'))
+        }));
+        let Some(statement) = alter(layout, columns.iter().map(|it| retype(it, "json"))) else {
+            return Error::data(error.to_string());
+        };
+        let text = format!("{error}; jsonb cannot hold the character NUL, so run `{statement}`");
+        let is_created = columns.iter().any(|it| it.exact_type.is_some());
+        if is_created { Error::failed(text) } else { Error::data(text) }
     }
 
     /// For the columns that `layout` can leave null. A `message` of the server selects one.
@@ -126,6 +150,25 @@ impl Table {
         actions.sort_unstable();
         actions.into_iter()
     }
+}
+
+/// The type to advise for a column that rounds the values of its field.
+pub(super) fn exact_type(declared: &Declaration, column: &Column) -> &'static str {
+    let wanted = Some(sql_type(&column.schema)).filter(|it| *it != declared.type_name);
+    wider_type(declared, column).or(wanted).unwrap_or("text")
+}
+
+/// The error for a value that a column of the sink's own choice would round.
+pub(super) fn rounding_error(table: &str, column: &Column, type_name: &str) -> Error {
+    let (name, action) = (&column.name, retype(column, type_name));
+    Error::failed(format!(
+        "column {name} of table {table} would round a value; run `ALTER TABLE {table} {action}`, \
+         or allow the rounding with `COMMENT ON COLUMN {table}.{name} IS NULL`"
+    ))
+}
+
+const fn relax_advice(mapping: &Mapping, helps: bool) -> &'static str {
+    if helps && !mapping.relaxes_columns { ", or set klamm.auto.relax=true" } else { "" }
 }
 
 /// The server's message quotes the column before the table, which may have the same name as another

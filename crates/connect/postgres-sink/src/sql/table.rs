@@ -11,8 +11,11 @@ use connect_api::{Error, Result};
 use super::layout::{Column, EXTRA_COLUMN, Layout};
 use super::literal::Conversion;
 use super::mapping::{InsertMode, Mapping};
-use super::relaxing::Declaration;
-use super::types::{ColumnType, sql_type};
+use super::relaxing::{Declaration, exact_type};
+use super::types::{ColumnType, Family, FieldType, sql_type};
+
+/// The comment by which the sink knows the columns that it has created.
+pub(crate) const CREATED_COMMENT: &str = "created by the Klamm sink";
 
 /// The columns of a table, by quoted name.
 pub(crate) struct Table(pub(crate) HashMap<String, TableColumn>);
@@ -42,7 +45,8 @@ impl Table {
             let names: Vec<_> = layout.keys.iter().map(|key| key.name.as_str()).collect();
             items.push(format!("PRIMARY KEY ({})", names.join(",")));
         }
-        Ok(format!("CREATE TABLE IF NOT EXISTS {table} ({})", items.join(", ")))
+        let comments = comments(table, layout.columns());
+        Ok(format!("CREATE TABLE IF NOT EXISTS {table} ({}){comments}", items.join(", ")))
     }
 
     /// Adds the missing columns. One without a default is nullable, because of the existing rows.
@@ -72,7 +76,8 @@ impl Table {
             actions
                 .push(format!("ADD IF NOT EXISTS {}", definition(column, is_required, mapping)?));
         }
-        Ok(format!("ALTER TABLE {table} {}", actions.join(", ")))
+        let comments = comments(table, layout.values.iter().filter(is_missing));
+        Ok(format!("ALTER TABLE {table} {}{comments}", actions.join(", ")))
     }
 
     pub(crate) fn lacks_only_extra_column(&self, layout: &Layout<'_>) -> bool {
@@ -93,6 +98,14 @@ impl Table {
             let precision = precision.for_field(column.field_type, sql_type(&column.schema));
             column.column_type = ColumnType { precision, ..existing.column_type };
             column.is_identity = existing.is_identity;
+            if existing.declaration.is_created {
+                column.exact_type = Some(exact_type(&existing.declaration, column));
+                if (column.field_type, column.column_type.family)
+                    == (FieldType::Geometry, Family::Text)
+                {
+                    column.column_type.family = Family::Shape;
+                }
+            }
         }
         layout.values.retain(|column| !self.0[&column.name].is_generated);
         true
@@ -134,9 +147,18 @@ impl Table {
     }
 }
 
+fn comments<'a>(table: &str, columns: impl Iterator<Item = &'a Column>) -> String {
+    let comment =
+        |it: &Column| format!("; COMMENT ON COLUMN {table}.{} IS '{CREATED_COMMENT}'", it.name);
+    columns.map(comment).collect()
+}
+
 fn definition(column: &Column, is_required: bool, mapping: &Mapping) -> Result<String> {
     let Column { name, schema, .. } = column;
-    let (type_name, is_array) = (sql_type(schema), matches!(schema.kind, Type::Array(_)));
+    let (type_name, is_array) = (
+        column.new_type.unwrap_or_else(|| sql_type(schema)),
+        matches!(schema.kind, Type::Array(_)),
+    );
     let mut sql = format!("{name} {type_name}{}", if is_array { "[]" } else { "" });
     if is_required {
         sql.push_str(" NOT NULL");
