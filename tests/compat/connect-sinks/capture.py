@@ -8,7 +8,7 @@ from contextlib import contextmanager
 from pathlib import Path
 
 from cluster import free_ports
-from connect_worker import Properties
+from connect_worker import Properties, connector_path
 from postgres import literal
 from rows import UPSERT
 from stage import Stage, expect
@@ -172,6 +172,19 @@ def shapes_need_no_postgis(stage: Stage) -> None:
     stage.expect_rows("SELECT id, a, b, c, d::polygon FROM shapes_copy", stage.db.sql("TABLE shapes"))
 
 
+def truncate_needs_a_single_partition(stage: Stage) -> None:
+    stage.produce("spread.public.spread", [], partitions=2)
+    for table in ("emptied", "spread"):
+        stage.db.sql(f"CREATE TABLE {table} (id int PRIMARY KEY); INSERT INTO {table} VALUES (1)")
+        start_copy(stage, table, {"skipped.operations": "none"}, {"errors.tolerance": "all"})
+        stage.expect_rows(f"TABLE {table}_copy", "1")
+        stage.db.sql(f"TRUNCATE {table}; INSERT INTO {table} VALUES (2)")
+    stage.expect_rows("TABLE emptied_copy", "2")
+    stage.expect_failure("spread", "klamm.truncate.enabled=false")
+    stage.worker.call("PATCH", connector_path("spread", "/config"), {"klamm.truncate.enabled": "false"})
+    stage.expect_rows("TABLE spread_copy ORDER BY 1", "1\n2")
+
+
 @contextmanager
 def typed(stage: Stage, example: Path, **variables: str) -> Iterator[Callable[[str], str]]:
     """Runs an example, and types the statements of its README into its psql. The result runs more."""
@@ -216,4 +229,4 @@ def outbox_example(stage: Stage) -> None:
     assert events == readme_block(folder, "text"), events
 
 
-CHECKS = [types_survive_capture, shapes_need_no_postgis, example, outbox_example]
+CHECKS = [types_survive_capture, shapes_need_no_postgis, truncate_needs_a_single_partition, example, outbox_example]

@@ -11,6 +11,10 @@ use crate::{
     TopicPartition, Uuid,
 };
 
+/// The header of a record without a value that stands for a `TRUNCATE` of its source table. Only a
+/// task that [applies truncations](SinkTask::applies_truncations) gets such records.
+pub const TRUNCATION_HEADER: &str = "__klamm.truncation";
+
 /// The offset of the next record to read, by original partition.
 pub type Offsets = BTreeMap<TopicPartition, i64>;
 
@@ -126,6 +130,12 @@ pub trait SinkTask: Send {
 
     /// Releases what dropping the task does not.
     async fn stop(&mut self) {}
+
+    /// Whether the task wants the truncate events that Debezium's `ExtractNewRecordState` drops.
+    /// They arrive with [`TRUNCATION_HEADER`].
+    fn applies_truncations(&self) -> bool {
+        false
+    }
 
     /// The parts that [`Self::put`] reads.
     fn inspects(&self) -> Parts {

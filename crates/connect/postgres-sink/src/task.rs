@@ -67,6 +67,10 @@ impl SinkTask for PostgresSinkTask {
         Err(error)
     }
 
+    fn applies_truncations(&self) -> bool {
+        self.writer.config.applies_truncations
+    }
+
     fn inspects(&self) -> Parts {
         match self.writer.config.mapping.key_mode {
             KeyMode::RecordKey => Parts::KEY | Parts::VALUE,

@@ -107,6 +107,8 @@ fn mapping() -> Vec<Key> {
             .default("UTC"),
         Key::new("date.timezone", String, "No effect: a date is never shifted.")
             .one_of(&["DB_TIMEZONE", "UTC"]),
+        Key::new("klamm.truncate.enabled", Boolean, "With delete.enabled, applies TRUNCATE.")
+            .default("true"),
         Key::new("klamm.unavailable.value.placeholder", String, "Marks an unchanged column.")
             .default("__debezium_unavailable_value"),
     ]

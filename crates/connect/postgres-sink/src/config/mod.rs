@@ -9,7 +9,7 @@ use connect_api::ConfigMap;
 use connect_api::config::{KeyError, ParsedConfig, parse_time_zone};
 use connect_api::data::Nulls;
 
-use crate::sql::{InsertMode, KeyMode, Literals, Mapping, Names};
+use crate::sql::{InsertMode, KeyMode, Literals, Mapping, Names, has_topic_per_table};
 
 pub(crate) use keys::{config_def, is_known, is_unsupported};
 pub(crate) use url::Target;
@@ -26,6 +26,9 @@ pub(crate) struct SinkConfig {
     pub(crate) request_rows_max: usize,
     /// The quoted name, if offsets are stored in the database.
     pub(crate) offsets_table: Option<String>,
+    pub(crate) applies_truncations: bool,
+    /// Whether each table is known to get the records of one topic only.
+    pub(crate) has_topic_per_table: bool,
     pub(crate) mapping: Mapping,
 }
 
@@ -49,6 +52,8 @@ impl SinkConfig {
             retry_backoff: duration("retry.backoff.ms"),
             request_rows_max: parsed.integer("batch.size").max(1) as usize,
             offsets_table: parsed.boolean("klamm.exactly.once").then_some(offsets_table),
+            applies_truncations: mapping.deletes && parsed.boolean("klamm.truncate.enabled"),
+            has_topic_per_table: has_topic_per_table(config, &mapping.table_format),
             mapping,
         })
     }

@@ -19,7 +19,7 @@ use super::catalog::Catalog;
 use super::offsets::{Ranges, StoredOffsets, partition_of};
 use super::session::Session;
 use crate::config::SinkConfig;
-use crate::sql::{Batch, Layout, MISSING_VALUE, Mapping};
+use crate::sql::{Batch, Layout, MISSING_VALUE, Mapping, is_truncation, truncation_error};
 
 pub(crate) struct Writer {
     pub(crate) config: SinkConfig,
@@ -63,6 +63,14 @@ impl Writer {
     }
 
     pub(crate) async fn write(&mut self, records: &[SinkRecord]) -> Result<()> {
+        for record in records.iter().filter(|it| is_truncation(&it.record)) {
+            let second = [TopicPartition::new(&*record.origin.topic, 1)];
+            if !self.config.has_topic_per_table
+                || !self.context.topic_ids(&second).await?.is_empty()
+            {
+                return Err(truncation_error(record));
+            }
+        }
         let (session, mut catalog) = reconnect(self.connected.take(), &self.config).await?;
         let transaction = self.begin(&session, &mut catalog, records).await?;
         if transaction.batch.has_placeholders {

@@ -16,6 +16,7 @@ use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
 use super::placeholder::{current_value, is_placeholder};
 use super::relaxing::rounding_error;
+use super::truncation::is_truncation;
 
 /// A request exceeds this size only if it has a single row.
 const REQUEST_BYTES_MAX: usize = 1 << 20;
@@ -130,7 +131,8 @@ impl<'a> Batch<'a> {
         self.rows.iter().rev().take_while(|it| it.text != row.text).any(|later| {
             self.layouts[later.layout].is_delete()
                 && self.table_of(later) == self.table_of(row)
-                && later.record.record.key.value == row.record.record.key.value
+                && (is_truncation(&later.record.record)
+                    || later.record.record.key.value == row.record.record.key.value)
         })
     }
 
@@ -218,7 +220,8 @@ impl RowWriter<'_> {
 
     fn write_delete(&mut self) -> Result<()> {
         self.out.extend(["DELETE FROM ", &self.layout.table]);
-        self.write_condition()
+        // Unlike TRUNCATE, this needs no further privilege, and blocks no reader.
+        if is_truncation(&self.record.record) { Ok(()) } else { self.write_condition() }
     }
 
     /// Debezium's placeholder stands for the value that the row has already.

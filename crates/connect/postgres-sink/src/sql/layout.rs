@@ -10,6 +10,7 @@ use connect_api::{Error, Record, Result};
 use super::debezium;
 use super::literal::Conversion;
 use super::mapping::{KeyMode, Mapping};
+use super::truncation::is_truncation;
 use super::types::{ColumnType, FieldType};
 
 /// The column for [`EXTRA_FIELD`], which only some records of a topic have.
@@ -60,6 +61,10 @@ impl<'a> Layout<'a> {
         let table = mapping.names.table(&mapping.table_format, &record.topic)?;
         if record.value.value.is_null() && !mapping.deletes {
             return Err(Error::data("the record is a tombstone, and delete.enabled is false"));
+        }
+        if is_truncation(record) {
+            let (keys, values) = (Vec::new(), Vec::new());
+            return Ok(Self { sample: record, table, keys, values, omits_extra_values: false });
         }
         let fields = match record.value.value {
             Value::Null => &[],
@@ -149,6 +154,7 @@ impl<'a> Layout<'a> {
         self.sample.topic == record.topic
             && is_alike(&self.sample.value, &record.value)
             && is_alike(&self.sample.key, &record.key)
+            && is_truncation(self.sample) == is_truncation(record)
     }
 
     pub(crate) const fn is_delete(&self) -> bool {

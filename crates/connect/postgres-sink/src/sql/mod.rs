@@ -15,6 +15,7 @@ mod precision;
 mod relaxing;
 mod table;
 mod temporal;
+mod truncation;
 mod types;
 
 pub(crate) use batch::Batch;
@@ -25,4 +26,5 @@ pub(crate) use names::Names;
 pub(crate) use placeholder::MISSING_VALUE;
 pub(crate) use relaxing::Declaration;
 pub(crate) use table::{CREATED_COMMENT, Table, TableColumn};
+pub(crate) use truncation::{has_topic_per_table, is_truncation, truncation_error};
 pub(crate) use types::ColumnType;

@@ -83,7 +83,7 @@ pub(crate) async fn run(context: &Arc<TaskContext>, connector: &dyn SinkConnecto
 
 impl Sink {
     async fn start(context: &Arc<TaskContext>, connector: &dyn SinkConnector) -> Result<Self> {
-        let pipeline = Pipeline::new(context)?;
+        let mut pipeline = Pipeline::new(context)?;
         let mut properties =
             context.connector.consumer_properties(&format!("connector-consumer-{}", context.id));
         if let Some(count) = connector.poll_records_max(&context.task_config.config)
@@ -96,11 +96,12 @@ impl Sink {
         let consumer = consumer.map_err(kafka_error("create consumer"))?;
         let mut member = Member::new(context, cluster, consumer).await?;
         context.connector.warn_of_unused("consumer", &properties);
+        let task =
+            connector.start_task(&context.task_config.config, member.services.clone()).await?;
+        pipeline.keeps_truncations = task.applies_truncations();
         Ok(Self {
             context: Arc::clone(context),
-            task: connector
-                .start_task(&context.task_config.config, member.services.clone())
-                .await?,
+            task,
             changes: subscription::subscribe(context, &mut member.consumer)?,
             member,
             pipeline,

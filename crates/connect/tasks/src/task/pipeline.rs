@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use client::ConsumerRecord;
-use connect_api::data::SchemaAndValue;
-use connect_api::sink::SinkRecord;
+use connect_api::data::{SchemaAndValue, Value};
+use connect_api::sink::{SinkRecord, TRUNCATION_HEADER};
 use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Error, Factory, Header, Origin};
 use connect_api::{ErrorKind, Parts, Plugin, Predicate, Record, Result, Transformation};
 use tokio::time::sleep;
@@ -15,6 +15,8 @@ use super::extra::ExtraValues;
 use crate::catalog::{Interface, distinct_items};
 use crate::connector::ConfiguredConnector;
 
+const UNWRAP: &str = "io.debezium.transforms.ExtractNewRecordState";
+
 pub(crate) struct Pipeline {
     key: Conversion,
     value: Conversion,
@@ -23,6 +25,8 @@ pub(crate) struct Pipeline {
     /// The parts that the transforms and predicates inspect.
     inspected: Parts,
     backoff: Backoff,
+    /// Whether the sink applies the truncate events that [`UNWRAP`] would drop.
+    pub(crate) keeps_truncations: bool,
 }
 
 struct Conversion {
@@ -53,6 +57,7 @@ impl Pipeline {
             transforms,
             inspected,
             backoff: Backoff::default(),
+            keeps_truncations: false,
         })
     }
 
@@ -153,14 +158,23 @@ impl Pipeline {
         mut record: Record,
         origin: Option<&Origin>,
     ) -> Result<Option<Record>, Failure> {
-        let has_readers = [Parts::KEY, Parts::VALUE].iter().any(|it| self.inspected.contains(*it));
-        let extra =
-            if has_readers { ExtraValues::take(&mut record) } else { ExtraValues::default() };
+        let extra = if has_key_or_value(self.inspected) {
+            ExtraValues::take(&mut record)
+        } else {
+            ExtraValues::default()
+        };
+        let mut is_truncation = false;
         for Transform { stage, transformation, predicate, is_negated } in &mut self.transforms {
             let failed = |error| stage.failure(error);
             if let Some(predicate) = predicate
                 && predicate.test(&record).map_err(failed)? == *is_negated
             {
+                continue;
+            }
+            is_truncation |=
+                self.keeps_truncations && stage.class == UNWRAP && is_truncate_event(&record);
+            // The event has no row, so only the transforms that route or filter apply to it.
+            if is_truncation && has_key_or_value(transformation.inspects()) {
                 continue;
             }
             match transformation.apply(record, origin).map_err(failed)? {
@@ -169,6 +183,12 @@ impl Pipeline {
             }
         }
         extra.restore(&mut record);
+        if is_truncation {
+            record.value = SchemaAndValue::NULL;
+            record
+                .headers
+                .push(Header { key: TRUNCATION_HEADER.into(), value: SchemaAndValue::NULL });
+        }
         Ok(Some(record))
     }
 }
@@ -243,6 +263,16 @@ impl Transform {
             is_negated: connector.values.boolean(&format!("{prefix}negate")),
         })
     }
+}
+
+const fn has_key_or_value(parts: Parts) -> bool {
+    parts.contains(Parts::KEY) || parts.contains(Parts::VALUE)
+}
+
+fn is_truncate_event(Record { value: data, .. }: &Record) -> bool {
+    let name = data.schema.as_ref().and_then(|schema| schema.name.as_deref());
+    name.is_some_and(|name| name.ends_with(".Envelope"))
+        && data.value.get("op").and_then(Value::as_str) == Some("t")
 }
 
 fn wrong_type(plugin: &Plugin) -> Error {
