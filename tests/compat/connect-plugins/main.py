@@ -5,7 +5,8 @@ Needs JDK 21 or later. README.md describes the format of the cases. To rewrite t
 pass `--seed 0 --count 300 --record tests/compat/connect-plugins/recording.jsonl`.
 
 The generators avoid the known differences in docs/reference/connect-plugins.md. Recorder.java normalizes
-two of them instead: unpaired surrogates, and collections without an element schema.
+two of them instead: unpaired surrogates, and collections without an element schema. The checker
+recognizes the cases in which Kafka changes a value and Klamm does not.
 """
 
 import argparse

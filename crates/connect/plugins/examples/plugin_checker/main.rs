@@ -2,6 +2,7 @@
 //!
 //! `tests/compat/connect-plugins` generates recordings, and describes their notation.
 
+mod departures;
 mod notation;
 
 use std::process::ExitCode;
@@ -11,6 +12,7 @@ use connect_api::{
     ConfigMap, Converter, ConverterRole, Factory, Parts, Plugin, Predicate, Record, Result,
     Transformation,
 };
+use departures::KAFKAS_NULLS;
 use notation::{items, text};
 use serde_json::{Value as Json, json};
 
@@ -24,20 +26,22 @@ enum Instance {
 struct Report {
     result_count: usize,
     error_count: usize,
+    departure_count: usize,
     differences: Vec<String>,
 }
 
 #[expect(clippy::print_stdout, reason = "the report is the program's output")]
 fn main() -> std::io::Result<ExitCode> {
     let path = std::env::args().nth(1).ok_or(std::io::Error::other("expected a recording"))?;
-    let Report { result_count, error_count, mut differences } =
+    let Report { result_count, error_count, departure_count, mut differences } =
         compare(&std::fs::read_to_string(path)?);
     differences.sort_by_key(String::len);
     for difference in &differences {
         println!("{difference}\n");
     }
     println!(
-        "{} of {result_count} results differ; {error_count} are exceptions",
+        "{} of {result_count} results differ; {error_count} are exceptions, and \
+         {departure_count} are known departures",
         differences.len()
     );
     Ok(ExitCode::from(u8::from(!differences.is_empty() || result_count == 0)))
@@ -52,7 +56,12 @@ fn compare(recording: &str) -> Report {
         let mut check = |input: &Json, java: &Json, rust: &Json| {
             report.result_count += 1;
             report.error_count += usize::from(java.is_object());
-            if java != rust && in_fixed_order(java) != in_fixed_order(rust) {
+            if java == rust || in_fixed_order(java) == in_fixed_order(rust) {
+                return;
+            }
+            if departures::explains(&case, input, java, rust) {
+                report.departure_count += 1;
+            } else {
                 let (seed, plugins) = (&case["seed"], &case["plugins"]);
                 report.differences.push(format!(
                     "seed {seed}: {plugins}\ninput {input}\njava  {java}\nrust  {rust}"
@@ -104,12 +113,15 @@ fn run(plugins: &[Plugin], case: &Json) -> Result<Json> {
 fn describe(key: &ConfigKey) -> Json {
     let kind = format!("{:?}", key.kind).to_uppercase();
     let importance = format!("{:?}", key.importance).to_uppercase();
-    json!([key.name, kind, importance, key.group, !key.is_required, key.default])
+    let default =
+        if key.name == KAFKAS_NULLS.0 { json!(KAFKAS_NULLS.1) } else { json!(key.default) };
+    json!([key.name, kind, importance, key.group, !key.is_required, default])
 }
 
 fn create(plugin: &Plugin, config: &Json) -> Result<Instance> {
     let entries = config.as_object().into_iter().flatten();
-    let config = &ConfigMap::from_iter(entries.map(|(key, value)| (key, text(value))));
+    let entries = entries.map(|(key, value)| (key.as_str(), text(value)));
+    let config = &ConfigMap::from_iter([KAFKAS_NULLS].into_iter().chain(entries));
     match plugin.factory {
         Factory::Converter(new) => new(config, ConverterRole::Value).map(Instance::Converter),
         Factory::HeaderConverter(new) => new(config).map(Instance::Converter),
@@ -170,4 +182,8 @@ fn plugins_produce_the_recorded_results_of_kafka() {
         compare(include_str!("../../../../../tests/compat/connect-plugins/recording.jsonl"));
     assert!(report.differences.is_empty(), "{}", report.differences.join("\n\n"));
     assert!(report.result_count > 1000);
+    assert_eq!(
+        report.departure_count, 67,
+        "the rules for departures are broad, so count their uses"
+    );
 }
