@@ -85,6 +85,8 @@ impl TopicLog {
         let writer = LogWriter::new(name, producer)?;
 
         consumer.extend([("auto.offset.reset", "earliest"), ("enable.auto.commit", "false")]);
+        // An open transaction must not keep a worker from reading to the end.
+        consumer.set_default("isolation.level", "read_uncommitted");
         let consumer = Consumer::new(&connect(&consumer)?, &consumer).map_err(failed("open"))?;
         let follower = TopicFollower::start(admin, consumer, partitions, Reader { apply, drops });
         let follower = follower.map_err(failed("open"))?;

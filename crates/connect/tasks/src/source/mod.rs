@@ -274,7 +274,8 @@ impl Source {
         let transactional = Some(self.writer.producer).filter(|_| self.is_exactly_once);
         let abort = async {
             if let Some(producer) = transactional {
-                producer.close().await;
+                // The records belong to the transaction that this aborts, so they are sent again.
+                let _ = producer.close().await;
             }
         };
         tokio::join!(abort, self.task.stop());
