@@ -39,9 +39,9 @@ def privileges(capture: Capture) -> None:
     capture.config |= {"database.user": "reader", "database.password": "reader-password"}
     capture.expect_rejection({}, "42501")
     capture.sql("ALTER USER reader REPLICATION")
-    capture.put({"column.exclude.list": "public.t.v"})
+    capture.put({"column.exclude.list": "public.t.v", "table.include.list": "public.t"})
     for failure, repair in [
-        ("set up publication privileges", "CREATE PUBLICATION privileges FOR TABLE t WITH (publish = 'insert')"),
+        ('CREATE PUBLICATION "privileges" FOR TABLE ONLY "public"."t"', "CREATE PUBLICATION privileges FOR TABLE t WITH (publish = 'insert')"),
         ("public.t: permission denied", "ALTER TABLE t ENABLE ROW LEVEL SECURITY; GRANT SELECT (id) ON t TO reader"),
         ("row-level security", "ALTER USER reader BYPASSRLS"),
     ]:
@@ -68,7 +68,7 @@ def odd_names(capture: Capture) -> None:
 
 def altered_tables(capture: Capture) -> None:
     capture.sql("CREATE TABLE keyless (a int)")
-    capture.start()
+    capture.start({"publication.autocreate.mode": "all_tables"})
     capture.expect_log("table public.keyless is in publication altered_tables without a replica identity")
     capture.stop()
     capture.sql("""

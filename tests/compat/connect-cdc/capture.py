@@ -49,6 +49,9 @@ class Capture(Reader):
     def resume(self) -> None:
         self.worker.call("PUT", f"/connectors/{self.name}/resume")
 
+    def restart(self) -> None:
+        self.worker.call("POST", f"/connectors/{self.name}/tasks/0/restart")
+
     def slot(self, expression: str) -> str:
         return self.sql(f"SELECT {expression} FROM pg_replication_slots WHERE slot_name = '{self.name}'")
 
@@ -68,7 +71,7 @@ class Capture(Reader):
         expect(self.name, " ".join(map(event, self.records(len(events.split())))), events)
 
     def expect_failure(self, text: str) -> None:
-        wait_for_text(text, lambda: str(self.worker.status(self.name)["tasks"]))
+        wait_for_text(text, lambda: "".join(task.get("trace", "") for task in self.worker.status(self.name)["tasks"]))
 
     def expect_log(self, text: str) -> None:
         wait_for_text(text, self.worker.log)

@@ -53,7 +53,7 @@ def excluded_members(capture: Capture) -> None:
 
 def uncaptured_root(capture: Capture) -> None:
     capture.sql(FAMILIES)
-    capture.start({"table.include.list": "public.low", "publish.via.partition.root": "true"})
+    capture.start({"table.include.list": "public.low", "publish.via.partition.root": "true", "publication.autocreate.mode": "all_tables"})
     capture.expect_log("changes of table public.low are not streamed")
     expect_tables(capture, low="r2")
 

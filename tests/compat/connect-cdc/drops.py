@@ -102,7 +102,8 @@ def check(servers: Servers) -> None:
 
         capture.sql("CREATE SCHEMA hidden; CREATE ROLE new_owner")
         capture.sql(";".join(ALTERED_TABLES.replace("@", prefix) for prefix in ("run_", "stop_")))
-        capture.start({"schema.include.list": "public", "publish.via.partition.root": "true", "klamm.wal.check.interval.ms": 100})
+        keys = {"schema.include.list": "public", "publish.via.partition.root": "true", "publication.autocreate.mode": "all_tables"}
+        capture.start(keys | {"klamm.wal.check.interval.ms": 100})
         capture.sql(f"BEGIN; {ALTERATIONS.replace('@', 'run_')}; COMMIT")
         expect_warnings("run_")
         expect_count(capture, "altered-table", len(TABLE_WARNINGS))
@@ -119,7 +120,7 @@ def check(servers: Servers) -> None:
         capture.sql("CREATE TABLE busy (id int PRIMARY KEY); CREATE TABLE gone (id int PRIMARY KEY)")
         # PostgreSQL 18 locks the tables of a publication to list them.
         capture.sql(f"CREATE PUBLICATION {capture.name} FOR TABLE t, gone")
-        capture.start({"klamm.wal.check.interval.ms": 100})
+        capture.start({"publication.autocreate.mode": "disabled", "klamm.wal.check.interval.ms": 100})
         capture.stop()
         capture.sql("TRUNCATE busy; DROP TABLE gone; INSERT INTO t VALUES (2)")
         with capture.transaction("LOCK busy"):
@@ -148,7 +149,7 @@ def check(servers: Servers) -> None:
     def incomplete_streams(capture: Capture) -> None:
         capture.sql(f"""CREATE TABLE swapped (id int PRIMARY KEY DEFERRABLE);
             CREATE PUBLICATION {capture.name} FOR TABLE swapped WITH (publish = 'insert, update')""")
-        capture.start()
+        capture.start({"publication.autocreate.mode": "disabled", "skipped.operations": "t"})
         capture.sql("INSERT INTO swapped VALUES (1)")
         for reason in ("deferrable-key", "unread-table", "unpublished-operation"):
             expect_count(capture, reason, 1)

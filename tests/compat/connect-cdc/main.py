@@ -1,9 +1,9 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, bad input, drops, losses, and incremental snapshots.
+Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
-`recent`: features of PostgreSQL 17 and later, which comes from `POSTGRES_BIN` or micromamba.
+`recent`: features of PostgreSQL 18, which comes from `POSTGRES_BIN` or micromamba.
 `snapshot-speed`: an incremental snapshot beside Debezium's.
 """
 
@@ -16,6 +16,7 @@ import drops
 import incremental
 import kills
 import outages
+import publishing
 import recent
 import records
 import stalls
@@ -29,6 +30,7 @@ CHECKS = {
     "records": records.check_digests,
     "bad-input": bad_input.check,
     "incremental": incremental.check,
+    "publishing": publishing.check,
     "stalls": stalls.check,
     "snapshot-speed": incremental.measure,
     "drops": drops.check,
@@ -47,7 +49,7 @@ def main(klamm: str, folder: str, *arguments: str) -> None:
     scratch = Path(folder)
     names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
     with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
-        for name in names or ["records", "bad-input", "drops", "losses", "incremental", "stalls"]:
+        for name in names or ["records", "bad-input", "drops", "losses", "publishing", "incremental", "stalls"]:
             CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
             print(f"{name}: ok", flush=True)
 

@@ -1,4 +1,4 @@
-"""Features of PostgreSQL 17 and later: `transaction_timeout`, and a source on a standby."""
+"""Features of PostgreSQL 18: `transaction_timeout`, generated columns, and a source on a standby."""
 
 import dataclasses
 import os
@@ -6,6 +6,7 @@ import subprocess
 from pathlib import Path
 
 import incremental
+import publishing
 from capture import NO_SCHEMAS, Capture, run_case
 from pipeline import Servers, expect
 from postgres import Postgres
@@ -18,7 +19,7 @@ def install() -> Path:
     """The programs of a recent server. As root, they must be outside the home folder."""
     folder = Path("/opt" if os.geteuid() == 0 else Path.home() / ".cache", "klamm-postgres")
     if not (folder / "bin/postgres").exists():
-        subprocess.run(["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "postgresql>=17"], check=True)
+        subprocess.run(["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "postgresql>=18"], check=True)
     return folder / "bin"
 
 
@@ -30,7 +31,7 @@ def check(servers: Servers) -> None:
         servers = dataclasses.replace(servers, postgres=postgres)
         with servers.worker("recent", False, NO_SCHEMAS) as worker:
             worker.wait_until_healthy()
-            for case in (transaction_timeout, standby):
+            for case in (transaction_timeout, standby, publishing.generated_columns):
                 run_case(servers, worker, case)
         with servers.worker("recent_sink", False) as worker:
             run_case(servers, worker, slow_sink)

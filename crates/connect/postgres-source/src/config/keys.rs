@@ -138,7 +138,8 @@ fn replication() -> Vec<ConfigKey> {
         text("publication.name", "The publication to stream.")
             .default("dbz_publication")
             .validator(name(63, |byte| byte != 0, "bytes")),
-        choice("publication.autocreate.mode", publications, "The tables of a new publication."),
+        text("publication.autocreate.mode", "The published tables; if unset, the captured ones.")
+            .validator(unset_or(publications)),
         flag("publish.via.partition.root", false, "Publishes partitions as their root table."),
         text("replica.identity.autoset.values", "Replica identities to set: `pattern:FULL,...`."),
         choice("snapshot.mode", snapshots, "When the existing rows are read."),
@@ -249,6 +250,16 @@ pub(crate) fn choice(
     documentation: &'static str,
 ) -> ConfigKey {
     text(key, documentation).one_of(choices).default(choices[0])
+}
+
+/// Validates a choice whose absence has a meaning of its own.
+fn unset_or(choices: &'static [&'static str]) -> impl Fn(&ConfigValue) -> Result<(), String> {
+    move |value| match value {
+        ConfigValue::String(text) if !choices.contains(&text.as_str()) => {
+            Err(format!("String must be one of: {}", choices.join(", ")))
+        }
+        _ => Ok(()),
+    }
 }
 
 fn number(key: &'static str, default: &'static str, documentation: &'static str) -> ConfigKey {

@@ -8,7 +8,7 @@ use connect_postgres::quote_identifier;
 use serde::Deserialize;
 
 /// Displayed as `schema.table`, which is what patterns match.
-#[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, Deserialize)]
 pub(crate) struct TableName {
     pub(crate) schema: String,
     pub(crate) table: String,

@@ -59,9 +59,7 @@ impl Patterns {
     /// The index of the first pattern that matches.
     pub(crate) fn position(&self, name: &str) -> MatchResult<Option<usize>> {
         for (index, pattern) in self.0.iter().enumerate() {
-            let source = pattern.as_str();
-            let failed = |error| MatchError(format!("match {name} against {source}: {error}"));
-            if pattern.try_matches(name).map_err(failed)? {
+            if is_match(pattern, name)? {
                 return Ok(Some(index));
             }
         }
@@ -70,6 +68,20 @@ impl Patterns {
 
     pub(crate) fn matches(&self, name: &str) -> MatchResult<bool> {
         Ok(self.position(name)?.is_some())
+    }
+
+    /// Whether a pattern without a wildcard matches, such as `public.(a|b)`.
+    pub(crate) fn lists(&self, name: &str) -> MatchResult<bool> {
+        for pattern in self.0.iter().filter(|it| !has_wildcard(it)) {
+            if is_match(pattern, name)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(crate) const fn is_empty(&self) -> bool {
+        self.0.is_empty()
     }
 
     pub(crate) fn is_empty_or_matches(&self, name: &str) -> MatchResult<bool> {
@@ -92,6 +104,15 @@ impl Filter {
     pub(crate) fn includes(&self, name: &str) -> MatchResult<bool> {
         Ok(self.included.is_empty_or_matches(name)? && !self.excluded.matches(name)?)
     }
+}
+
+fn is_match(pattern: &Pattern, name: &str) -> MatchResult<bool> {
+    let failed = |error| MatchError(format!("match {name} against {}: {error}", pattern.as_str()));
+    pattern.try_matches(name).map_err(failed)
+}
+
+fn has_wildcard(pattern: &Pattern) -> bool {
+    pattern.as_str().contains(['*', '+', '{'])
 }
 
 impl From<MatchError> for Error {

@@ -39,6 +39,8 @@ pub(crate) enum SnapshotMode {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum PublicationMode {
+    /// The key is unset. The task publishes each captured table whose writes that does not block.
+    Automatic,
     AllTables,
     Filtered,
     NoTables,
@@ -56,11 +58,12 @@ impl Replication {
                 && parsed.string("lsn.flush.mode") != "manual",
             trusts_slot: parsed.string("offset.mismatch.strategy") != "trust_offset",
             publication: parsed.string("publication.name").to_owned(),
-            publication_mode: match parsed.string("publication.autocreate.mode") {
-                "filtered" => PublicationMode::Filtered,
-                "no_tables" => PublicationMode::NoTables,
-                "disabled" => PublicationMode::Disabled,
-                _ => PublicationMode::AllTables,
+            publication_mode: match parsed.optional_string("publication.autocreate.mode") {
+                None => PublicationMode::Automatic,
+                Some("filtered") => PublicationMode::Filtered,
+                Some("no_tables") => PublicationMode::NoTables,
+                Some("disabled") => PublicationMode::Disabled,
+                Some(_) => PublicationMode::AllTables,
             },
             publishes_via_root: parsed.boolean("publish.via.partition.root"),
             replica_identities: replica_identities(parsed)?,
@@ -77,6 +80,10 @@ impl Replication {
             wal_warning_bytes: parsed.integer("klamm.wal.warning.bytes"),
             wal_check_interval: duration("klamm.wal.check.interval.ms"),
         })
+    }
+
+    pub(crate) fn is_publication_automatic(&self) -> bool {
+        self.publication_mode == PublicationMode::Automatic
     }
 
     /// The publication, unless nothing is streamed.

@@ -13,7 +13,7 @@ use super::keys;
 use super::masks::Mask;
 use super::names::{Naming, TableName};
 use super::patterns::{Filter, MatchResult, Patterns};
-use super::replication::Replication;
+use super::replication::{Replication, SnapshotMode};
 use super::signals::Signal;
 use super::tables::TableFilter;
 use crate::types::{BinaryMode, DecimalMode, Modes, TimeMode};
@@ -109,6 +109,15 @@ impl Settings {
 
     pub(crate) fn is_captured(&self, name: &TableName) -> MatchResult<bool> {
         self.captured.includes(name)
+    }
+
+    /// Whether the task may take a snapshot of a table that nobody has requested. An incremental
+    /// snapshot cannot run a custom query, and would send the rows that the query omits.
+    pub(crate) fn allows_snapshot(&self, name: &TableName) -> MatchResult<bool> {
+        let name = name.to_string();
+        Ok(self.replication.snapshot_mode != SnapshotMode::NoData
+            && !self.snapshot_queries.contains_key(&name)
+            && self.snapshot_tables.is_empty_or_matches(&name)?)
     }
 
     /// `signal.data.collection`, which may start with the name of the database.

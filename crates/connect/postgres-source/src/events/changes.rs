@@ -58,8 +58,9 @@ fn delete(table: &mut Table, old: &[Cell], settings: &Settings) -> Result<Event>
         table.has_reported_absent_key = true;
         tracing::warn!(
             "the replica identity of table {} lacks a key column, so its delete events have no key \
-            and no tombstone: set REPLICA IDENTITY FULL",
-            table.qualified_name
+            and no tombstone: {}",
+            table.qualified_name,
+            table.identity_advice
         );
     }
     if is_key_absent {

@@ -15,8 +15,13 @@ use crate::wire::Cell;
 pub(crate) struct TableDefinition {
     pub(crate) name: TableName,
     pub(crate) columns: Vec<ColumnDefinition>,
+    /// The columns of a record's value, before the filters, as indexes into `columns`.
+    pub(crate) fields: Vec<usize>,
     /// Indexes into `columns`.
     pub(crate) key: Vec<usize>,
+    /// False if `REPLICA IDENTITY FULL` would make PostgreSQL reject the table's updates, because
+    /// the publication omits a column.
+    pub(crate) allows_full_identity: bool,
 }
 
 pub(crate) struct Table {
@@ -31,6 +36,7 @@ pub(crate) struct Table {
     /// Cached until the schema of the rows changes.
     pub(super) envelope: Option<Schema>,
     pub(super) has_reported_absent_key: bool,
+    pub(super) identity_advice: &'static str,
 }
 
 /// The part of a change event that comes from the rows.
@@ -55,12 +61,22 @@ impl TableDefinition {
         let (key, mut needed) = (self.configured_key(settings)?, Vec::new());
         for (index, ColumnDefinition { name, .. }) in self.columns.iter().enumerate() {
             if key.contains(&index)
-                || settings.columns.includes(&format!("{}.{name}", self.name))?
+                || self.fields.contains(&index)
+                    && settings.columns.includes(&format!("{}.{name}", self.name))?
             {
                 needed.push(name.as_str());
             }
         }
         Ok(needed)
+    }
+
+    /// The remedy for a replica identity that lacks a column of the key.
+    pub(crate) const fn identity_advice(&self) -> &'static str {
+        if self.allows_full_identity {
+            "set REPLICA IDENTITY FULL"
+        } else {
+            "make a unique index on the key's columns the replica identity"
+        }
     }
 
     /// The columns of `message.key.columns` in the order of its patterns, or else the table's key.
@@ -98,8 +114,8 @@ impl Table {
         };
         let key = definition.configured_key(settings)?.into_iter().map(key_column);
         let value_column =
-            |(index, column)| Column::of_value(name, index, column, settings).transpose();
-        let value = columns.iter().enumerate().filter_map(value_column).collect::<Result<_>>()?;
+            |index: &usize| Column::of_value(name, *index, &columns[*index], settings).transpose();
+        let value = definition.fields.iter().filter_map(value_column).collect::<Result<_>>()?;
         let topic = settings.naming.topic(name);
         let schema_name = |suffix| settings.naming.schema(&topic, suffix);
         let schema = |suffix| Schema::builder(Type::Struct(Vec::new())).name(schema_name(suffix));
@@ -112,6 +128,7 @@ impl Table {
             envelope_name: schema_name("Envelope"),
             envelope: None,
             has_reported_absent_key: false,
+            identity_advice: definition.identity_advice(),
             topic: topic.into(),
         })
     }

@@ -34,7 +34,13 @@ fn definition(name: &str) -> TableDefinition {
         is_required: true,
         default: Some("5".to_owned()),
     };
-    TableDefinition { name: table(name), columns: vec![column("id"), column("n")], key: vec![0] }
+    TableDefinition {
+        name: table(name),
+        columns: vec![column("id"), column("n")],
+        fields: vec![0, 1],
+        key: vec![0],
+        allows_full_identity: true,
+    }
 }
 
 fn cell(number: usize) -> Cell {

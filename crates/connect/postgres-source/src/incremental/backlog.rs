@@ -15,6 +15,7 @@ const TABLES: &str = "incremental_snapshot_collections";
 const CURSOR: &str = "klamm_snapshot_cursor";
 const PAUSED: &str = "klamm_snapshot_paused";
 const UNREAD: &str = "klamm_unread_tables";
+const ENTRIES: &str = "klamm_publication_entries";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Backlog {
@@ -26,6 +27,10 @@ pub(super) struct Backlog {
     pub(super) last_signal: i64,
     /// The tables that were included later than the initial snapshot, and have had none since.
     pub(super) unread: BTreeSet<String>,
+    /// The publication's entries whose tables have had a snapshot or a request for one, as ranges
+    /// of ids. Any other entry needs a snapshot, whoever has added it and whenever the task has
+    /// crashed. None if `publication.autocreate.mode` is set, or the offset is of another program.
+    pub(super) entries: Option<Vec<(u32, u32)>>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -60,6 +65,7 @@ impl Backlog {
             is_paused: offset.get(PAUSED) == Some(&Value::Boolean(true)),
             last_signal: offset.get(LAST_SIGNAL_ENTRY).and_then(Value::as_i64).unwrap_or(0),
             unread: from_json(offset, UNREAD)?.unwrap_or_default(),
+            entries: from_json(offset, ENTRIES)?,
         })
     }
 
@@ -68,6 +74,7 @@ impl Backlog {
             (TABLES, (!self.requests.is_empty()).then(|| to_json(&self.requests))),
             (CURSOR, self.cursor.as_ref().map(to_json)),
             (UNREAD, (!self.unread.is_empty()).then(|| to_json(&self.unread))),
+            (ENTRIES, self.entries.as_ref().map(to_json)),
             (PAUSED, self.is_paused.then(|| true.into())),
             (LAST_SIGNAL_ENTRY, (self.last_signal != 0).then(|| self.last_signal.into())),
         ];

@@ -1,7 +1,8 @@
 //! Incremental snapshots: tables are read in chunks while the stream continues.
 //!
 //! `backlog` has the requested tables, `scan` reads their chunks, `sizing` limits those, and
-//! `window` places each in the stream. This file connects them, and executes the signals.
+//! `window` places each in the stream. `publishing` requests the tables that join the publication.
+//! This file connects them, and executes the signals.
 //!
 //! Invariants:
 //! - Chunks are read and sent, and signals are executed, only between transactions of the stream.
@@ -9,11 +10,12 @@
 //! - At most one chunk is in memory.
 
 mod backlog;
+mod publishing;
 mod scan;
 mod sizing;
 mod window;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -45,8 +47,8 @@ const WARNING_INTERVAL: Duration = Duration::from_secs(30);
 const STREAM_PAUSE_MAX: Duration = Duration::from_millis(250);
 const STREAM_PAUSE_STEP: Duration = Duration::from_millis(2);
 /// From PostgreSQL 16 on, listing a publication locks its tables. The stream must not wait for DDL.
-const LIMIT_LOCK_WAITS: &str = "SET lock_timeout = 100";
-const RESET_LOCK_WAITS: &str = "RESET lock_timeout";
+pub(crate) const LIMIT_LOCK_WAITS: &str = "SET lock_timeout = 100";
+pub(crate) const RESET_LOCK_WAITS: &str = "RESET lock_timeout";
 /// The age up to which a signal is checked with the configuration. Its id is its time.
 const NEW_SIGNAL_AGE_MS_MAX: u64 = 60_000;
 /// The time after which that check opens no more tables, so that its request does not time out.
@@ -62,6 +64,8 @@ pub(crate) struct Snapshots {
     retry_at: Instant,
     /// Whether a request may name a table that was created after the publication was prepared.
     must_publish: bool,
+    /// The gaps of the publication that were reported and still exist.
+    gaps: HashSet<publication::Gap>,
 }
 
 struct Reading {
@@ -83,6 +87,7 @@ impl Snapshots {
             reading: None,
             retry_at,
             must_publish: false,
+            gaps: HashSet::new(),
         })
     }
 
@@ -100,6 +105,11 @@ impl Snapshots {
         signals.filter(|signal| signal.id > self.backlog.last_signal).cloned().collect()
     }
 
+    /// Whether the stored offset tells which tables of the publication have had their snapshot.
+    pub(crate) const fn knows_publication(&self) -> bool {
+        self.backlog.entries.is_some()
+    }
+
     /// Whether a copy may lack rows of this table, which a snapshot has yet to send.
     pub(crate) fn is_unread(&self, table: &str) -> bool {
         let Backlog { unread, requests, .. } = &self.backlog;
@@ -107,7 +117,7 @@ impl Snapshots {
     }
 
     /// Warns of the tables that are streamed from now on, unless their snapshot is requested.
-    pub(crate) fn report_unrequested(&mut self, added: &[TableName]) {
+    fn report_unrequested(&mut self, added: &[TableName]) {
         self.backlog.unread.extend(added.iter().map(TableName::to_string));
         let signals = self.new_signals();
         let requests = signals.iter().filter(|signal| signal.kind == "execute-snapshot");
@@ -236,16 +246,15 @@ impl Snapshots {
             None => {
                 connection.execute(LIMIT_LOCK_WAITS).await?;
                 if self.must_publish {
-                    let mut added = Vec::new();
-                    match publication::prepare(connection, &self.settings).await {
+                    match self.publish(connection, Some(Vec::new())).await {
                         Err(error) if error.cause != Cause::Unavailable => {
                             drops::count("unread-table", 1);
                             warn!("a new table may have a snapshot but no changes: {error}");
                         }
-                        prepared => added = prepared?,
+                        // The stream's own check fails the task if a table cannot be published.
+                        published => drop(published?),
                     }
                     self.must_publish = false;
-                    self.report_unrequested(&added);
                 }
                 let selections =
                     selection::read(connection, &Patterns::default(), &self.settings).await?;

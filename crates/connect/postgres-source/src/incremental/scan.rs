@@ -25,6 +25,9 @@ use crate::server::selection::Selection;
 use crate::server::{WAL_END, catalog};
 use crate::wire::{Cell, Connection, DatabaseResult, Response, malformed};
 
+/// As a surrogate key, this column lets a table without any key be read in its physical order.
+pub(super) const ROW_ADDRESS: &str = "ctid";
+
 /// Fails a chunk that cannot end, because its rows have the same key.
 const TIED_BYTES_MAX: usize = 8 * CHUNK_BYTES_MAX;
 
@@ -40,7 +43,7 @@ pub(super) struct Scan {
     pub(super) table: Table,
     name: TableName,
     table_id: u32,
-    /// Changes with the table's columns and indexes.
+    /// Changes with the table's columns, indexes and files.
     version: Vec<Cell>,
     /// An expression for each column of the definition.
     columns: String,
@@ -91,12 +94,18 @@ impl Scan {
         let publication = settings.replication.streamed_publication();
         let definition = catalog::current(connection, table, publication).await?;
         let order = order(&definition, request, settings)?;
-        let names = list(&order, |it| quote_literal(&definition.columns[it.index].name));
-        let order_version = format!(
-            "SELECT ARRAY(SELECT xmin FROM pg_attribute
-                WHERE attrelid = {} AND attname IN ({names}) ORDER BY attnum)",
-            table.id
-        );
+        let is_physical = order.iter().any(|it| it.quoted == ROW_ADDRESS);
+        let order_version = if is_physical {
+            let ids = list(members, u32::to_string);
+            format!("SELECT ARRAY(SELECT pg_relation_filenode(unnest('{{{ids}}}'::oid[])))")
+        } else {
+            let names = list(&order, |it| quote_literal(&definition.columns[it.index].name));
+            format!(
+                "SELECT ARRAY(SELECT xmin FROM pg_attribute
+                    WHERE attrelid = {} AND attname IN ({names}) ORDER BY attnum)",
+                table.id
+            )
+        };
         let order_version = texts(&connection.cells(&order_version).await?)?.concat();
         let needed = definition.needed_columns(settings)?;
         let columns = definition.columns.iter().enumerate().map(|(index, column)| {
@@ -104,6 +113,7 @@ impl Scan {
                 needed.contains(&&*column.name) || order.iter().any(|it| it.index == index);
             if is_read { quote_identifier(&column.name) } else { "NULL".to_owned() }
         });
+        let columns = columns.chain(is_physical.then(|| ROW_ADDRESS.to_owned()));
         let columns = Vec::from_iter(columns).join(", ");
         let filtered = format!("{rows} AND ({filter}\n)");
         // Checks the privileges, and that the filter's parentheses are balanced by themselves.
@@ -234,12 +244,17 @@ impl Scan {
         let bounds = bounds.into_iter().filter_map(|(operator, key)| {
             Some(format!(" AND ({keys}) {operator} ({})", list(key?, |it| quote_literal(it))))
         });
+        let mut bounds = String::from_iter(bounds);
+        // No index has the physical order. Without this bound, each chunk would sort all later rows.
+        if keys == ROW_ADDRESS {
+            let some = format!("SELECT {keys} AS address FROM {rows}{bounds} LIMIT {limit}");
+            bounds = format!("{bounds} AND {keys} <= (SELECT max(address) FROM ({some}) chunk)");
+        }
         format!(
             "SELECT {columns}, CASE WHEN row_number() OVER by_key = 1 THEN {VISIBILITY}
                 WHEN row_number() OVER by_key > rank() OVER by_key THEN '' END
-            FROM {rows}{} WINDOW by_key AS (ORDER BY {} ROWS CURRENT ROW)
+            FROM {rows}{bounds} WINDOW by_key AS (ORDER BY {} ROWS CURRENT ROW)
             ORDER BY {} FETCH FIRST {limit} ROWS WITH TIES; {}; COMMIT",
-            String::from_iter(bounds),
             list(&self.order, |it| format!("{} USING <", it.quoted)),
             list(&self.order, |it| format!("{} USING <", it.index + 1)),
             wal_ends()
@@ -304,7 +319,10 @@ async fn lock(connection: &mut Connection, name: &TableName) -> DatabaseResult<V
     let version = format!(
         "SELECT {id}::oid,
             ARRAY(SELECT xmin FROM pg_attribute WHERE attrelid = {id} ORDER BY attnum),
-            ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {id} ORDER BY 1)"
+            ARRAY(SELECT indexrelid FROM pg_index WHERE indrelid = {id} ORDER BY 1),
+            ARRAY(WITH RECURSIVE down(id) AS (SELECT {id}::oid UNION
+                    SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = down.id)
+                SELECT pg_relation_filenode(down.id) FROM down ORDER BY down.id)"
     );
     // Unlike `LOCK TABLE`, a query needs a privilege for only one column.
     connection.cells(&format!("{BEGIN}; SELECT FROM {name} LIMIT 0; {version}")).await
@@ -321,6 +339,10 @@ fn order(
         !definition.key.is_empty() && definition.key.iter().all(|it| columns[*it].is_required);
     let indexes = match request.surrogate_key.as_deref().filter(|name| !name.trim().is_empty()) {
         _ if has_key => definition.key.clone(),
+        Some(ROW_ADDRESS) => {
+            let quoted = ROW_ADDRESS.to_owned();
+            return Ok(vec![OrderColumn { index: columns.len(), quoted, is_required: true }]);
+        }
         Some(name) => {
             let index = columns.iter().position(|it| it.name == name.trim_matches('"'));
             vec![index.ok_or_else(|| invalid(&format!("it has no column {name}")))?]

@@ -4,6 +4,7 @@
 //! the catalog has only the present. The stream therefore takes precedence, and the catalog adds
 //! constraints and defaults for the columns that still exist. A change of type keeps both.
 
+use std::collections::HashSet;
 use std::time::Duration;
 
 use connect_postgres::quote_literal;
@@ -21,14 +22,26 @@ const VISIBILITY_BACKOFF: Duration = Duration::from_millis(20);
 const VISIBILITY_ATTEMPTS: usize = 250;
 const TYPE_DEPTH_MAX: usize = 100;
 
-#[derive(Deserialize)]
+/// The [`Ancestor`]s of the table `$ID`, nearest first.
+const ANCESTORS: &str = "WITH RECURSIVE up(id, depth) AS (SELECT '$ID'::oid, 0 UNION
+        SELECT inhparent, depth + 1 FROM up JOIN pg_inherits ON inhrelid = id)
+    SELECT id::int8, nspname AS schema, relname AS table, relkind = 'p' AS is_partitioned,
+        EXISTS (SELECT FROM pg_index WHERE indrelid = id AND indisprimary AND indimmediate)
+            AS has_primary_key
+    FROM up JOIN pg_class c ON c.oid = id JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE depth > 0 ORDER BY depth, id";
+
+#[derive(Default, Deserialize)]
 pub(crate) struct ListedTable {
     pub(crate) id: u32,
     #[serde(flatten)]
     pub(crate) name: TableName,
     #[serde(skip)]
     pub(crate) is_captured: bool,
-    is_foreign: bool,
+    /// Whether its rows belong to a captured table, which is itself or one of its ancestors.
+    #[serde(skip)]
+    pub(crate) is_streamed: bool,
+    pub(super) is_foreign: bool,
     pub(crate) is_logged: bool,
     pub(crate) is_partition: bool,
     pub(crate) is_partitioned: bool,
@@ -37,6 +50,29 @@ pub(crate) struct ListedTable {
     /// The SQL that follows `REPLICA IDENTITY`.
     pub(crate) identity: String,
     pub(crate) has_identity: bool,
+    /// Whether it has a primary key that is not deferrable, which each partition inherits.
+    pub(crate) has_primary_key: bool,
+    /// Whether the connector's user may publish it.
+    pub(super) is_owned: bool,
+    pub(crate) is_readable: bool,
+    /// Its generated columns on PostgreSQL 18 or later, which restricts them in a replica identity.
+    pub(super) generated: Vec<GeneratedColumn>,
+}
+
+#[derive(Deserialize)]
+pub(super) struct GeneratedColumn {
+    pub(super) name: String,
+    pub(super) is_virtual: bool,
+    pub(super) is_in_identity_index: bool,
+}
+
+#[derive(Deserialize)]
+pub(crate) struct Ancestor {
+    pub(crate) id: u32,
+    #[serde(flatten)]
+    pub(crate) name: TableName,
+    pub(crate) is_partitioned: bool,
+    pub(crate) has_primary_key: bool,
 }
 
 #[derive(Deserialize)]
@@ -54,10 +90,19 @@ struct Attribute {
     is_generated: bool,
     /// Whether the publication's column list omits it.
     is_unpublished: bool,
+    /// Whether it is generated, and the publication does not send it.
+    is_unstreamed: bool,
+    /// Whether PostgreSQL would reject the table's updates under `REPLICA IDENTITY FULL`.
+    prevents_full_identity: bool,
     expression: Option<String>,
     /// The place in the primary key or, without one, in the first unique index.
     key_index: Option<usize>,
     is_in_deferrable_key: bool,
+}
+
+#[derive(Deserialize)]
+struct Names {
+    array: Vec<String>,
 }
 
 /// The table that now has the name of a dropped table.
@@ -90,7 +135,16 @@ pub(crate) async fn tables(
                 SELECT id::int8 FROM up WHERE depth > 0 ORDER BY depth, id) AS ancestors,
             CASE c.relreplident WHEN 'd' THEN 'DEFAULT' WHEN 'f' THEN 'FULL' ELSE coalesce(
                 'USING INDEX "' || replace(i.relname, '"', '""') || '"', 'NOTHING') END AS identity,
-            c.relreplident = 'f' OR i.oid IS NOT NULL AS has_identity
+            c.relreplident = 'f' OR i.oid IS NOT NULL AS has_identity,
+            EXISTS (SELECT FROM pg_index k
+                WHERE k.indrelid = c.oid AND k.indisprimary AND k.indimmediate) AS has_primary_key,
+            pg_has_role(c.relowner, 'USAGE') AND NOT pg_is_in_recovery() AS is_owned,
+            (has_any_column_privilege(c.oid, 'SELECT') AND has_schema_privilege(n.oid, 'USAGE'))
+                IS TRUE AS is_readable,
+            ARRAY(SELECT json_build_object('name', attname, 'is_virtual', attgenerated = 'v',
+                    'is_in_identity_index', (attnum = ANY (indkey)) IS TRUE)
+                FROM pg_attribute WHERE attrelid = c.oid AND attgenerated <> '' AND NOT attisdropped
+                    AND current_setting('server_version_num')::int >= 180000) AS generated
         FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
         LEFT JOIN pg_index ON indrelid = c.oid AND indimmediate
             AND CASE c.relreplident WHEN 'd' THEN indisprimary WHEN 'i' THEN indisreplident END
@@ -102,10 +156,24 @@ pub(crate) async fn tables(
     for table in &mut tables {
         table.is_captured = !table.is_foreign && settings.is_captured(&table.name)?;
     }
+    let captured: HashSet<_> = tables.iter().filter(|it| it.is_captured).map(|it| it.id).collect();
+    for table in &mut tables {
+        table.is_streamed = table.is_captured
+            || !table.is_foreign && table.ancestors.iter().any(|id| captured.contains(id));
+    }
     Ok(tables)
 }
 
-/// The definition of a table in the connection's snapshot, with the columns of `publication`.
+/// The tables that a table inherits from or is a partition of, nearest first.
+pub(crate) async fn ancestors(
+    connection: &mut Connection,
+    table_id: u32,
+) -> DatabaseResult<Vec<Ancestor>> {
+    connection.rows(&ANCESTORS.replace("$ID", &table_id.to_string())).await
+}
+
+/// The definition of a table in the connection's snapshot, with the columns of `publication`. A
+/// generated column that the stream lacks is no field, because a copy would keep its first value.
 pub(crate) async fn current(
     connection: &mut Connection,
     table: &ListedTable,
@@ -126,7 +194,13 @@ pub(crate) async fn current(
         identity: ReplicaIdentity::FullOrNothing,
         columns: attributes.iter().filter(|it| !it.is_unpublished).map(column).collect(),
     };
-    Ok(define(&relation, &attributes, &types))
+    let mut definition = define(&relation, &attributes, &types);
+    definition.fields.retain(|index| {
+        let name = &relation.columns[*index].name;
+        definition.key.contains(index)
+            || !attributes.iter().any(|it| it.is_unstreamed && it.name == *name)
+    });
+    Ok(definition)
 }
 
 /// A commit is streamed before other sessions see it, for long if it waits for a standby.
@@ -201,7 +275,10 @@ pub(crate) async fn streamed(
             continue;
         }
         if *is_generated {
-            tracing::warn!("PostgreSQL does not stream the generated column {table}.{name}");
+            tracing::warn!(
+                "PostgreSQL does not stream the generated column {table}.{name}; that takes version \
+                18, a stored column, and a publication with publish_generated_columns = stored"
+            );
             connect_api::drops::count("omitted-column", 1);
         }
         if key_index.is_some() && (*is_generated || *is_unpublished || definition.key.is_empty()) {
@@ -217,6 +294,40 @@ pub(crate) async fn streamed(
     Ok(definition)
 }
 
+/// As [`streamed`], for a partition or child whose changes are sent under an ancestor. The records
+/// get the ancestor's key, and its columns in its order, as in a snapshot.
+pub(crate) async fn streamed_under(
+    connection: &mut Connection,
+    relation: &Relation,
+    ancestor: &Ancestor,
+    publication: &str,
+    known: &KnownColumns,
+) -> DatabaseResult<TableDefinition> {
+    let relation = Relation {
+        id: ancestor.id,
+        name: ancestor.name.clone(),
+        identity: ReplicaIdentity::FullOrNothing,
+        columns: relation.columns.clone(),
+    };
+    let mut definition = streamed(connection, &relation, publication, known).await?;
+    let query = format!(
+        "SELECT ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = '{}' ORDER BY attnum)",
+        ancestor.id
+    );
+    let Names { array } = connection.row(&query).await?;
+    let rank = |index: &usize| array.iter().position(|it| *it == relation.columns[*index].name);
+    let mut ordered: Vec<_> = (0..relation.columns.len()).filter(|it| rank(it).is_some()).collect();
+    ordered.sort_by_key(rank);
+    // A partition has no columns of its own. Any other column was dropped since, and keeps its place.
+    if ancestor.is_partitioned {
+        for index in (0..relation.columns.len()).filter(|it| rank(it).is_none()) {
+            ordered.insert(index, index);
+        }
+    }
+    definition.fields = ordered;
+    Ok(definition)
+}
+
 /// Takes one round trip. `type_ids` is a query.
 async fn describe(
     connection: &mut Connection,
@@ -229,7 +340,8 @@ async fn describe(
     connection.row(&format!("SELECT {attributes} AS attributes, {types} AS types")).await
 }
 
-/// Reads the column list through JSON, because `prattrs` is absent before PostgreSQL 15.
+/// Reads the publication through JSON, because `prattrs` is absent before PostgreSQL 15, and
+/// `pubgencols` before 18.
 fn attributes_query(table_id: u32, publication: Option<&str>) -> String {
     let publication = publication.map_or_else(|| "NULL".to_owned(), quote_literal);
     format!(
@@ -237,12 +349,20 @@ fn attributes_query(table_id: u32, publication: Option<&str>) -> String {
             attnotnull OR typnotnull AS is_required, pg_get_expr(adbin, adrelid) AS expression,
             attgenerated <> '' AS is_generated, array_position(key.columns, attnum) AS key_index,
             (attnum = ANY (key.columns) AND NOT key.indimmediate) IS TRUE AS is_in_deferrable_key,
-            EXISTS (
-                SELECT FROM pg_publication_rel r JOIN pg_publication p ON p.oid = prpubid
-                WHERE prrelid = attrelid AND pubname = {publication}
-                    AND NOT nullif(to_jsonb(r) -> 'prattrs', 'null') @> to_jsonb(attnum)
-            ) AS is_unpublished
+            (NOT list @> to_jsonb(attnum)) IS TRUE AS is_unpublished, is_unstreamed,
+            list IS NOT NULL OR is_unstreamed
+                AND current_setting('server_version_num')::int >= 180000 AS prevents_full_identity
         FROM pg_attribute JOIN pg_type t ON t.oid = atttypid
+        LEFT JOIN (
+            SELECT nullif(to_jsonb(r) -> 'prattrs', 'null') AS list,
+                to_jsonb(p) ->> 'pubgencols' AS generated_kind
+            FROM pg_publication p
+            LEFT JOIN pg_publication_rel r ON prpubid = p.oid AND prrelid = '{table_id}'
+            WHERE pubname = {publication}
+        ) publication ON true
+        CROSS JOIN LATERAL (SELECT attgenerated <> '' AND {publication} IS NOT NULL
+            AND coalesce(list @> to_jsonb(attnum), generated_kind = attgenerated::text) IS NOT TRUE
+        ) generated(is_unstreamed)
         LEFT JOIN pg_attrdef ON adrelid = attrelid AND adnum = attnum AND attgenerated = ''
         LEFT JOIN (
             SELECT (indkey::int2[])[0:indnkeyatts - 1] AS columns, indimmediate
@@ -275,7 +395,7 @@ fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) 
     let has_identity_index = relation.identity != ReplicaIdentity::FullOrNothing;
     let define = |column: &RelationColumn| {
         let same = attributes.iter().find(|it| it.name == column.name);
-        // Only a snapshot has a generated column, so its field must tolerate being absent.
+        // The publication decides whether a generated column is sent, so its field is optional.
         let same = same.filter(|it| !it.is_generated || it.key_index.is_some());
         ColumnDefinition {
             name: column.name.clone(),
@@ -285,8 +405,13 @@ fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) 
             default: same.and_then(|it| it.expression.clone()),
         }
     };
-    let columns = relation.columns.iter().map(define).collect();
-    TableDefinition { name: relation.name.clone(), columns, key: key(relation, attributes) }
+    TableDefinition {
+        name: relation.name.clone(),
+        columns: relation.columns.iter().map(define).collect(),
+        fields: (0..relation.columns.len()).collect(),
+        key: key(relation, attributes),
+        allows_full_identity: !attributes.iter().any(|it| it.prevents_full_identity),
+    }
 }
 
 fn key(relation: &Relation, attributes: &[Attribute]) -> Vec<usize> {

@@ -21,7 +21,7 @@ use tracing::warn;
 
 use super::catalog::{self, ListedTable};
 use super::comparison::{self, Change, ColumnChange};
-use super::fingerprint::{self, Fingerprint};
+use super::fingerprint::{self, Fingerprint, Table};
 use super::known_columns::KnownColumns;
 use super::publication::{self, RowFilters};
 use crate::config::{MatchResult, Settings, TableName};
@@ -48,7 +48,7 @@ const CATALOG: &str = "SELECT concat_ws(' ',
         (SELECT sum(objid::int8) FROM pg_depend WHERE refclassid = 'pg_publication'::regclass),
         p.xmin) AS version,
         txid_snapshot_xmin(txid_current_snapshot()) % 4294967296 AS horizon,
-        p.xmin::text::int8 AS publication
+        p.xmin::text::int8 AS publication, puballtables IS TRUE AS has_all_tables
     FROM (SELECT) one LEFT JOIN pg_publication p ON pubname =";
 
 #[derive(Default)]
@@ -66,6 +66,7 @@ struct Catalog {
     version: String,
     horizon: u32,
     publication: Option<u32>,
+    has_all_tables: bool,
 }
 
 #[derive(Deserialize)]
@@ -147,7 +148,8 @@ impl Drift {
         connection.execute(BEGIN).await?;
         let name = &settings.replication.publication;
         let query = format!("{CATALOG} {}", quote_literal(name));
-        let Catalog { version, horizon, publication } = connection.row(&query).await?;
+        let Catalog { version, horizon, publication, has_all_tables } =
+            connection.row(&query).await?;
         if version == self.catalog_version {
             return Ok(());
         }
@@ -168,12 +170,13 @@ impl Drift {
             }
             let known: HashSet<_> = former.tables.iter().map(|it| it.id).collect();
             let is_new = |id: u32| id > former.summarized_id() && !known.contains(&id);
-            captured.retain(|it| reports_unpublished && is_new(it.id));
+            let is_manual = !settings.replication.is_publication_automatic();
+            captured.retain(|it| reports_unpublished && is_manual && is_new(it.id));
             let mut published = RowFilters::new();
             if !captured.is_empty() {
                 published = publication::row_filters(connection, name).await?;
             }
-            report(connection, settings, former, &current, &self.added).await?;
+            report(connection, settings, former, &current, &self.added, has_all_tables).await?;
             report_unpublished(settings, &captured, &published);
         }
         self.known.learn(&current);
@@ -188,6 +191,7 @@ async fn report(
     former: &Fingerprint,
     current: &Fingerprint,
     added: &[TableName],
+    has_all_tables: bool,
 ) -> DatabaseResult<()> {
     let changes = comparison::changes(former, current);
     let mut joined = Vec::new();
@@ -201,10 +205,17 @@ async fn report(
         id_array(joined.into_iter())
     );
     let filled = read_ids(connection, &query).await?;
+    // The task itself requests or reports the rows of a table that it finds unpublished.
+    let is_published_by_task = |name: &TableName| {
+        let is_late = |it: &Table| it.is_published_late || it.entries.is_empty() && !has_all_tables;
+        settings.replication.is_publication_automatic()
+            && current.tables.iter().any(|it| it.name == *name && is_late(it))
+    };
     for (table, change) in &changes {
         let includes = |column: &str| settings.columns.includes(&format!("{table}.{column}"));
         let matters: MatchResult<bool> = match change {
             Change::Entered(_) | Change::Republished if added.contains(*table) => Ok(false),
+            Change::Entered(_) if is_published_by_task(table) => Ok(false),
             Change::Entered(ids) | Change::Attached(ids) => {
                 Ok(ids.iter().any(|id| filled.contains(id)))
             }

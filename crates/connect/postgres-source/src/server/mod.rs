@@ -1,5 +1,6 @@
 //! The objects in the database: its catalog, the publication and the replication slot.
 
+mod additions;
 pub(crate) mod catalog;
 mod comparison;
 pub(crate) mod drift;

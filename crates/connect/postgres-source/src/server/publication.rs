@@ -2,33 +2,64 @@
 //!
 //! Unlike Debezium, the connector never removes a table from a publication, which others may share.
 
-use std::collections::{HashMap, HashSet};
+use std::collections::{BTreeSet, HashMap, HashSet};
 
-use connect_api::drops;
 use connect_postgres::{Cause, DatabaseError, quote_identifier, quote_literal};
 use serde::Deserialize;
-use tracing::warn;
 
+use super::additions::{self, Additions, table_list};
 use super::catalog::{self, ListedTable};
 use crate::config::{Patterns, PublicationMode, Settings, TableName};
 use crate::wire::{Connection, DatabaseResult};
 
-/// Another connector has created the same publication concurrently.
+/// Another connector has created the same publication, or added the same table, concurrently.
 const DUPLICATE_CODES: [&str; 2] = ["42710", "23505"];
+const ATTEMPTS_MAX: usize = 3;
 const OPERATIONS: [(&str, &str); 4] =
     [("c", "insert"), ("u", "update"), ("d", "delete"), ("t", "truncate")];
 
-#[derive(Deserialize)]
-struct Publication {
-    has_all_tables: bool,
-    is_via_root: bool,
-    has_updates: bool,
+/// The state of the publication after [`prepare`].
+pub(crate) struct Prepared {
+    pub(crate) tables: Vec<ListedTable>,
+    /// The captured tables that were added to an existing publication.
+    pub(crate) added: Vec<TableName>,
+    /// The entries of the streamed tables, and the ids of those that existed before.
+    pub(crate) entries: Vec<Entry>,
+    pub(crate) former_entries: BTreeSet<u32>,
+    pub(crate) gaps: Vec<Gap>,
+    /// Why the task must fail, with the statement that lets it continue.
+    pub(crate) refusal: Option<String>,
+}
+
+/// A table that was added to the publication by name. Adding it again gives the entry another id.
+#[derive(Clone, Copy, Deserialize)]
+pub(crate) struct Entry {
+    pub(crate) id: u32,
+    pub(crate) table_id: u32,
+    /// Whether another transaction has created the table, which may therefore have had rows.
+    pub(crate) is_late: bool,
+}
+
+/// A warning, and the reason under which it is counted if it means a loss.
+pub(crate) type Gap = (String, Option<&'static str>);
+
+#[derive(Default, Deserialize)]
+pub(super) struct Publication {
+    pub(super) exists: bool,
+    /// Whether the connector's user may add tables.
+    pub(super) is_owned: bool,
+    pub(super) has_all_tables: bool,
+    pub(super) has_updates: bool,
+    /// Whether stored generated columns are published, which needs PostgreSQL 18.
+    pub(super) has_generated_columns: bool,
     /// Whether each of the [`OPERATIONS`] is published.
-    operations: [bool; 4],
-    /// The tables that were added by name.
-    members: HashSet<u32>,
+    pub(super) operations: [bool; 4],
+    pub(super) entries: Vec<Entry>,
+    /// The tables of the entries.
+    #[serde(skip)]
+    pub(super) members: HashSet<u32>,
     /// The tables under whose names changes are sent.
-    published: HashSet<u32>,
+    pub(super) published: HashSet<u32>,
 }
 
 #[derive(Deserialize)]
@@ -40,40 +71,29 @@ struct PublishedTable {
 /// The tables under whose names changes are sent, each with its SQL condition.
 pub(crate) type RowFilters = HashMap<u32, Option<String>>;
 
+impl Publication {
+    /// Whether the changes of a table are sent, under any name.
+    pub(super) fn includes(&self, table: &ListedTable) -> bool {
+        let has = |id: &u32| self.members.contains(id) || self.published.contains(id);
+        self.has_all_tables
+            || has(&table.id)
+            || table.is_partition && table.ancestors.iter().any(has)
+    }
+}
+
 /// Must precede the creation of the slot, which cannot decode changes older than the publication.
-/// Returns the captured tables that it has added to an existing publication.
 pub(crate) async fn prepare(
     connection: &mut Connection,
     settings: &Settings,
-) -> DatabaseResult<Vec<TableName>> {
-    let name = &settings.replication.publication;
-    let mut tables = catalog::tables(connection, settings).await?;
-    set_replica_identities(connection, &mut tables, settings).await?;
-    let existing = read(connection, name).await?;
-    if let Some(statement) = statement(existing.as_ref(), &tables, settings) {
-        match connection.execute(&statement).await {
+) -> DatabaseResult<Prepared> {
+    for _ in 1..ATTEMPTS_MAX {
+        match try_prepare(connection, settings).await {
             Err(error) if error.code.as_deref().is_some_and(|it| DUPLICATE_CODES.contains(&it)) => {
             }
-            result => result.map_err(|error| {
-                error.context(format_args!(
-                    "set up publication {name} (publication.autocreate.mode)"
-                ))
-            })?,
+            prepared => return prepared,
         }
     }
-    let Some(publication) = read(connection, name).await? else {
-        let advice = "create it, or change publication.autocreate.mode";
-        let message = format!("publication {name} does not exist: {advice}");
-        return Err(DatabaseError::new(Cause::Schema, message));
-    };
-    report_gaps(&publication, &tables, settings);
-    let is_added = |table: &ListedTable| {
-        let is_published = |it: &Publication| it.published.contains(&table.id);
-        table.is_captured
-            && is_published(&publication)
-            && existing.as_ref().is_some_and(|existing| !is_published(existing))
-    };
-    Ok(tables.into_iter().filter(is_added).map(|table| table.name).collect())
+    try_prepare(connection, settings).await
 }
 
 pub(crate) async fn row_filters(
@@ -98,122 +118,215 @@ pub(crate) async fn is_via_root(connection: &mut Connection, name: &str) -> Data
     Ok(!connection.rows::<serde::de::IgnoredAny>(&query).await?.is_empty())
 }
 
+async fn try_prepare(connection: &mut Connection, settings: &Settings) -> DatabaseResult<Prepared> {
+    let name = &settings.replication.publication;
+    let former = read(connection, settings).await?;
+    let mut tables = catalog::tables(connection, settings).await?;
+    set_replica_identities(connection, &mut tables, &former, settings).await?;
+    let additions = if settings.replication.is_publication_automatic() {
+        additions::plan(&former, &tables, settings)?
+    } else {
+        Additions { tables: filtered(&former, &tables, settings), ..Additions::default() }
+    };
+    let refusal = (!additions.refusals.is_empty()).then(|| additions.refusals.join("; "));
+    if let Some(refusal) = refusal.as_ref().filter(|_| !former.exists) {
+        return Err(DatabaseError::new(Cause::Schema, refusal));
+    }
+    let mut changed = None;
+    if let Some(statement) = statement(&former, &additions.tables, settings) {
+        let action = format!("set up publication {name} with `{statement}`");
+        connection.execute(&statement).await.map_err(|error| error.context(action))?;
+        changed = Some(read(connection, settings).await?);
+    }
+    let publication = changed.as_ref().unwrap_or(&former);
+    if !publication.exists {
+        let advice = "create it, or change publication.autocreate.mode";
+        let message = format!("publication {name} does not exist: {advice}");
+        return Err(DatabaseError::new(Cause::Schema, message));
+    }
+    let is_added = |it: &&ListedTable| {
+        let is_published = |publication: &Publication| publication.published.contains(&it.id);
+        it.is_captured && is_published(publication) && former.exists && !is_published(&former)
+    };
+    let streamed: HashSet<_> = tables.iter().filter(|it| it.is_streamed).map(|it| it.id).collect();
+    let is_streamed = |entry: &&Entry| streamed.contains(&entry.table_id);
+    let mut former_entries = BTreeSet::new();
+    former_entries.extend(former.entries.iter().filter(is_streamed).map(|it| it.id));
+    let mut gaps = publication_gaps(publication, &tables, settings);
+    if refusal.is_none() {
+        let obstacles = additions.obstacles.into_iter().collect();
+        gaps.extend(table_gaps(publication, &tables, &obstacles, settings));
+    }
+    Ok(Prepared {
+        added: tables.iter().filter(is_added).map(|it| it.name.clone()).collect(),
+        entries: publication.entries.iter().filter(is_streamed).copied().collect(),
+        former_entries,
+        gaps,
+        refusal,
+        tables,
+    })
+}
+
+/// A partition or child also gets the `FULL` of an ancestor's rule, which PostgreSQL does not pass
+/// on.
 async fn set_replica_identities(
     connection: &mut Connection,
     tables: &mut [ListedTable],
+    publication: &Publication,
     settings: &Settings,
 ) -> DatabaseResult<()> {
-    for table in tables {
+    let mut identities = HashMap::new();
+    for table in tables.iter().filter(|it| it.is_captured) {
         let rules = &settings.replication.replica_identities;
-        if table.is_captured
-            && let Some(identity) = Patterns::find(rules, &table.name.to_string())?
-            && *identity != table.identity
-        {
-            let statement =
-                format!("ALTER TABLE {} REPLICA IDENTITY {identity}", table.name.quoted());
-            connection.execute(&statement).await.map_err(|error| error.context(&statement))?;
-            table.has_identity = identity != "NOTHING";
+        identities.extend(Patterns::find(rules, &table.name.to_string())?.map(|it| (table.id, it)));
+    }
+    for table in tables.iter_mut().filter(|it| it.is_streamed) {
+        let inherited = table.ancestors.iter().find_map(|id| identities.get(id));
+        let identity = identities.get(&table.id).or(inherited.filter(|it| **it == "FULL"));
+        let Some(&identity) = identity.filter(|it| ***it != table.identity) else { continue };
+        let statement = format!("ALTER TABLE {} REPLICA IDENTITY {identity}", table.name.quoted());
+        table.identity.clone_from(identity);
+        table.has_identity =
+            identity != "NOTHING" && (identity != "DEFAULT" || table.has_primary_key);
+        if identity == "FULL" && additions::blockage(table, publication, settings).is_some() {
+            let message = format!(
+                "replica.identity.autoset.values: after `{statement}`, PostgreSQL would reject \
+                updates, because the table has a generated column that is not published"
+            );
+            return Err(DatabaseError::new(Cause::Schema, message));
         }
+        connection.execute(&statement).await.map_err(|error| error.context(&statement))?;
     }
     Ok(())
 }
 
-async fn read(connection: &mut Connection, name: &str) -> DatabaseResult<Option<Publication>> {
+/// The publication, or else the properties that [`statement`] would give it.
+async fn read(connection: &mut Connection, settings: &Settings) -> DatabaseResult<Publication> {
+    // Through JSON, because `pubgencols` is absent before PostgreSQL 18.
     let query = format!(
-        "SELECT puballtables AS has_all_tables, pubviaroot AS is_via_root,
-            pubupdate OR pubdelete AS has_updates,
-            ARRAY[pubinsert, pubupdate, pubdelete, pubtruncate] AS operations,
-            ARRAY(SELECT prrelid::int8 FROM pg_publication_rel WHERE prpubid = p.oid) AS members,
+        "SELECT p.oid IS NOT NULL AS exists, puballtables IS TRUE AS has_all_tables,
+            pg_has_role(pubowner, 'USAGE') IS NOT FALSE AS is_owned,
+            coalesce(pubupdate OR pubdelete, {}) AS has_updates,
+            coalesce(to_jsonb(p) ->> 'pubgencols' = 's',
+                current_setting('server_version_num')::int >= 180000) AS has_generated_columns,
+            ARRAY[pubinsert IS TRUE, pubupdate IS TRUE, pubdelete IS TRUE, pubtruncate IS TRUE]
+                AS operations,
+            ARRAY(SELECT json_build_object('id', r.oid::int8, 'table_id', prrelid::int8,
+                    'is_late', NOT r.xmin = a.xmin)
+                FROM pg_publication_rel r JOIN pg_attribute a ON attrelid = prrelid AND attnum = -1
+                WHERE prpubid = p.oid) AS entries,
             ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(pubname::text)) AS published
-        FROM pg_publication p WHERE pubname = {}",
-        quote_literal(name)
+        FROM (SELECT) one LEFT JOIN pg_publication p ON pubname = {}",
+        !(settings.is_skipped("u") && settings.is_skipped("d")),
+        quote_literal(&settings.replication.publication)
     );
-    Ok(connection.rows(&query).await?.pop())
+    let mut publication: Publication = connection.row(&query).await?;
+    publication.members = publication.entries.iter().map(|it| it.table_id).collect();
+    Ok(publication)
 }
 
-fn statement(
-    existing: Option<&Publication>,
-    tables: &[ListedTable],
+/// The tables that `publication.autocreate.mode=filtered` adds.
+fn filtered<'a>(
+    publication: &Publication,
+    tables: &'a [ListedTable],
     settings: &Settings,
-) -> Option<String> {
-    let replication = &settings.replication;
-    let name = quote_identifier(&replication.publication);
+) -> Vec<&'a ListedTable> {
     let is_missing = |table: &&ListedTable| {
-        let is_present = existing.is_some_and(|it| {
-            it.has_all_tables || it.members.contains(&table.id) || it.published.contains(&table.id)
-        });
-        !is_present
-            && table.is_logged
+        settings.replication.publication_mode == PublicationMode::Filtered
             && (table.is_captured || settings.is_signal_table(&table.name))
+            && table.is_logged
+            && !publication.includes(table)
     };
-    let missing = tables.iter().filter(is_missing).map(|it| format!("ONLY {}", it.name.quoted()));
-    let missing = missing.collect::<Vec<_>>().join(", ");
-    let scope = match (replication.publication_mode, existing) {
-        (PublicationMode::Filtered, Some(_)) if !missing.is_empty() => {
-            return Some(format!("ALTER PUBLICATION {name} ADD TABLE {missing}"));
-        }
-        (PublicationMode::Disabled, _) | (_, Some(_)) => return None,
-        (PublicationMode::AllTables, None) => "FOR ALL TABLES".to_owned(),
-        (PublicationMode::Filtered, None) if !missing.is_empty() => format!("FOR TABLE {missing}"),
-        _ => String::new(),
+    tables.iter().filter(is_missing).collect()
+}
+
+fn statement(former: &Publication, added: &[&ListedTable], settings: &Settings) -> Option<String> {
+    let replication = &settings.replication;
+    let (name, list) = (quote_identifier(&replication.publication), table_list(added));
+    if former.exists {
+        return (!added.is_empty()).then(|| format!("ALTER PUBLICATION {name} ADD TABLE {list}"));
+    }
+    let scope = match replication.publication_mode {
+        PublicationMode::Disabled => return None,
+        PublicationMode::AllTables => " FOR ALL TABLES".to_owned(),
+        _ if added.is_empty() => String::new(),
+        _ => format!(" FOR TABLE {list}"),
     };
     let operations =
         OPERATIONS.iter().filter(|(code, _)| *code == "t" || !settings.is_skipped(code));
     let operations = operations.map(|(_, name)| *name).collect::<Vec<_>>().join(",");
     let via_root = replication.publishes_via_root;
-    let options = format!("publish = '{operations}', publish_via_partition_root = {via_root}");
-    Some(format!("CREATE PUBLICATION {name} {scope} WITH ({options})"))
+    let mut options = format!("publish = '{operations}', publish_via_partition_root = {via_root}");
+    if former.has_generated_columns {
+        options += ", publish_generated_columns = stored";
+    }
+    Some(format!("CREATE PUBLICATION {name}{scope} WITH ({options})"))
 }
 
-fn report_gaps(publication: &Publication, tables: &[ListedTable], settings: &Settings) {
-    let name = &settings.replication.publication;
-    let captured: HashSet<_> = tables.iter().filter(|it| it.is_captured).map(|it| it.id).collect();
-    if captured.is_empty() {
-        warn!("no table matches the include and exclude lists; they must match schema.table");
+fn publication_gaps(
+    publication: &Publication,
+    tables: &[ListedTable],
+    settings: &Settings,
+) -> Vec<Gap> {
+    let (name, mut gaps) = (&settings.replication.publication, Vec::new());
+    if !tables.iter().any(|it| it.is_captured) {
+        let message =
+            "no table matches the include and exclude lists; they must match schema.table";
+        gaps.push((message.to_owned(), None));
     }
     let receives_signals = |it: &ListedTable| {
         settings.is_signal_table(&it.name) && publication.published.contains(&it.id)
     };
     if let Some(table) = settings.signal_table().filter(|_| !tables.iter().any(receives_signals)) {
-        drops::count("unread-table", 1);
-        warn!(
+        let message = format!(
             "table {table} (signal.data.collection) is not in publication {name}: no signal arrives"
         );
+        gaps.push((message, Some("unread-table")));
     }
     for ((code, operation), is_published) in OPERATIONS.into_iter().zip(publication.operations) {
         if !is_published && !settings.is_skipped(code) {
-            drops::count("unpublished-operation", 1);
-            warn!("publication {name} does not publish {operation}, so no such change is streamed");
+            let message = format!(
+                "publication {name} does not publish {operation}, so no such change is streamed"
+            );
+            gaps.push((message, Some("unpublished-operation")));
         }
     }
-    for listed @ ListedTable { name: table, .. } in tables {
-        if publication.published.contains(&listed.id) {
-            if publication.has_updates && !listed.has_identity && !listed.is_partitioned {
-                warn!(
-                    "table {table} is in publication {name} without a replica identity, so \
-                    PostgreSQL rejects its updates and deletes: add a primary key, or set REPLICA \
-                    IDENTITY FULL"
-                );
-            }
-        } else if listed.is_partitioned && !publication.is_via_root && listed.is_captured {
-            warn!(
-                "changes of table {table} are streamed only for captured partitions, under their \
-                names, because publication {name} does not have publish_via_partition_root"
+    gaps
+}
+
+fn table_gaps(
+    publication: &Publication,
+    tables: &[ListedTable],
+    obstacles: &HashMap<u32, String>,
+    settings: &Settings,
+) -> Vec<Gap> {
+    let name = &settings.replication.publication;
+    let streamed: HashSet<_> = tables.iter().filter(|it| it.is_streamed).map(|it| it.id).collect();
+    let gap = |listed: &ListedTable| {
+        let table = &listed.name;
+        let mut senders = listed.ancestors.iter().filter(|_| listed.is_partition);
+        let message = if let Some(obstacle) = obstacles.get(&listed.id) {
+            obstacle.clone()
+        } else if publication.published.contains(&listed.id) {
+            let remedy = additions::blockage(listed, publication, settings)?;
+            let message = format!(
+                "table {table} is in publication {name} without a replica identity that it can \
+                use, so PostgreSQL rejects its updates and deletes: {remedy}"
             );
-        } else if listed.is_partition
-            && let Some(root) =
-                listed.ancestors.iter().find(|it| publication.published.contains(it))
-        {
-            if listed.is_captured && !captured.contains(root) {
-                drops::count("unread-table", 1);
-                warn!(
+            return Some((message, None));
+        } else if let Some(root) = senders.find(|it| publication.published.contains(it)) {
+            (listed.is_captured && !streamed.contains(root)).then(|| {
+                format!(
                     "changes of table {table} are not streamed, because publication {name} sends \
                     them under the name of its root table, which is not captured"
-                );
-            }
-        } else if listed.is_captured {
-            drops::count("unread-table", 1);
-            warn!("table {table} is not in publication {name}, so its changes are not streamed");
-        }
-    }
+                )
+            })?
+        } else if listed.is_streamed && !listed.is_partitioned {
+            format!("table {table} is not in publication {name}, so its changes are not streamed")
+        } else {
+            return None;
+        };
+        Some((message, Some("unread-table")))
+    };
+    tables.iter().filter_map(gap).collect()
 }

@@ -1,4 +1,4 @@
-//! Decides which tables and rows a snapshot reads.
+//! Decides which tables and rows a snapshot reads, and under which table a row is sent.
 //!
 //! Invariant: a row is read once, under the table name of its changes if the snapshot includes that
 //! table, and with the table's row filter. Debezium reads it again for each ancestor, unfiltered.
@@ -6,7 +6,7 @@
 use std::collections::{HashMap, HashSet};
 use std::iter;
 
-use super::catalog::{self, ListedTable};
+use super::catalog::{self, Ancestor, ListedTable};
 use super::publication::{self, RowFilters};
 use crate::config::{MatchResult, Patterns, Settings};
 use crate::wire::{Connection, DatabaseResult};
@@ -53,13 +53,16 @@ pub(crate) fn select(
             included.insert(table.id);
         }
     }
+    let divided = tables.iter().filter(|it| is_divided_root(it.has_primary_key, settings));
+    let divided: HashSet<_> = divided.map(|table| table.id).collect();
     let mut members = HashMap::<u32, Members>::new();
     for table in tables.iter().filter(|table| !table.is_partitioned) {
         let lineage = iter::once(&table.id).chain(&table.ancestors).copied();
         let readers: Vec<_> = lineage.filter(|id| included.contains(id)).collect();
         let owner = if table.is_partition {
             let root = readers.last().filter(|_| settings.replication.publishes_via_root);
-            readers.iter().rfind(|id| published.contains_key(id)).or(root).or(readers.first())
+            let sender = readers.iter().rfind(|id| published.contains_key(id));
+            root.filter(|id| divided.contains(id)).or(sender).or(root).or(readers.first())
         } else {
             readers.first()
         };
@@ -80,6 +83,31 @@ pub(crate) fn select(
     }
     ranked.sort_by_key(|(rank, _)| *rank);
     Ok(ranked.into_iter().map(|(_, selection)| selection).collect())
+}
+
+/// The ancestor under which the stream sends the changes of a table, as [`select`] does its rows.
+/// None if the changes keep the table's own name, or are not sent.
+pub(crate) fn owner(
+    is_captured: bool,
+    ancestors: Vec<Ancestor>,
+    settings: &Settings,
+) -> MatchResult<Option<Ancestor>> {
+    let mut owner = None;
+    for ancestor in ancestors {
+        let prefers_root = settings.replication.publishes_via_root && ancestor.is_partitioned;
+        if (owner.is_none() || prefers_root) && settings.is_captured(&ancestor.name)? {
+            owner = Some(ancestor);
+        }
+    }
+    Ok(owner.filter(|it| {
+        !is_captured || it.is_partitioned && is_divided_root(it.has_primary_key, settings)
+    }))
+}
+
+/// Whether the user wants the name of a root that the task publishes by its partitions.
+fn is_divided_root(has_primary_key: bool, settings: &Settings) -> bool {
+    let replication = &settings.replication;
+    replication.publishes_via_root && replication.is_publication_automatic() && !has_primary_key
 }
 
 impl Members {

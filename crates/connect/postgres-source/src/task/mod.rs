@@ -7,6 +7,7 @@
 //! - Every error fails the task, which the worker restarts from the stored offset unless changes
 //!   are lost.
 
+mod catalog_watch;
 mod monitor;
 mod plan;
 mod snapshot;
@@ -28,7 +29,7 @@ use crate::position::Position;
 use crate::server::drift::Drift;
 use crate::server::slot::Slot;
 use crate::server::trail::Trail;
-use crate::server::{Divergence, ServerStatus, catalog, failure, publication, slot};
+use crate::server::{Divergence, ServerStatus, catalog, failure, slot};
 use crate::types::uuid_text;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 use monitor::Monitor;
@@ -88,15 +89,10 @@ impl PostgresTask {
             let slot = slot::read_released(&mut connection, replication, RELEASE_TIMEOUT).await;
             let slot = slot.map_err(failure)?.inspect(|it| slot::report_retention(it, replication));
             let plan = task.plan(&mut connection, stored.as_ref(), slot.as_ref()).await?;
-            let mut added =
-                publication::prepare(&mut connection, &settings).await.map_err(failure)?;
+            let stored = stored.filter(|_| !plan.takes_snapshot);
+            let added = task.publish(&mut connection, stored.as_ref()).await?;
             let mut drift = Drift::default();
-            if let Some(stored) = stored.filter(|_| !plan.takes_snapshot) {
-                if let Some(former) = settings.captured.predecessor(&stored) {
-                    let included = newly_included(&mut connection, &settings, &former).await;
-                    added.extend(included.map_err(failure)?);
-                }
-                task.snapshots.report_unrequested(&added);
+            if let Some(stored) = stored {
                 let own = context.offset(&Drift::partition(&settings.naming.prefix)).await?;
                 drift = Drift::from_offsets(&stored, own.as_ref(), added);
             }
@@ -153,6 +149,27 @@ impl PostgresTask {
         }
         self.trail = Some(trail);
         Ok(Plan { resume: Some(trail.rewind(resume, slot)), ..planned })
+    }
+
+    /// Prepares the publication, and returns the tables that are new since the `stored` offset.
+    async fn publish(
+        &mut self,
+        connection: &mut Connection,
+        stored: Option<&OffsetMap>,
+    ) -> Result<Vec<TableName>> {
+        let mut included = stored.map(|_| Vec::new());
+        if let Some(former) = stored.and_then(|it| self.settings.captured.predecessor(it)) {
+            let names = newly_included(connection, &self.settings, &former).await;
+            included = Some(names.map_err(failure)?);
+        }
+        // The stream fails a little later, once an offset tells which tables were missing. Otherwise
+        // the tables that the user then adds would get no snapshot.
+        let must_store_offset = stored.is_some() && !self.snapshots.knows_publication();
+        let published = self.snapshots.publish(connection, included).await.map_err(failure)?;
+        match published.refusal {
+            Some(refusal) if !must_store_offset => Err(Error::failed(refusal)),
+            _ => Ok(published.added),
+        }
     }
 
     async fn next_batch(&mut self) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {

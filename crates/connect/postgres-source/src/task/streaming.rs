@@ -1,25 +1,30 @@
 //! Feeds the replication stream to the decoder, and adds heartbeats and the chunks of incremental
 //! snapshots.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 use std::{mem, vec};
 
 use connect_api::data::{SchemaAndValue, Text};
 use connect_api::source::{OffsetMap, UNREAD_ROW_HEADER};
-use connect_api::{Header, Record, Result, drops};
+use connect_api::{Error, Header, Record, Result, drops};
 use tokio::time::{Instant, timeout_at};
 
+use super::catalog_watch::CatalogWatch;
 use crate::clock;
-use crate::config::Signal;
+use crate::config::{Patterns, Settings, Signal};
 use crate::events::{Decoder, Envelopes, TableDefinition};
 use crate::incremental::Snapshots;
 use crate::position::{Lsn, Position};
 use crate::server::known_columns::KnownColumns;
 use crate::server::trail::Trail;
-use crate::server::{catalog, failure};
+use crate::server::{catalog, failure, selection};
 use crate::wire::pgoutput::{Change, Message, Relation};
 use crate::wire::{self, Cell, Connection, DatabaseResult, Purpose, Received, ReplicationStream};
+
+/// The definition of a captured table, and the ancestor under which its changes are sent.
+type Found = (TableDefinition, Option<u32>);
 
 pub(super) struct Streaming {
     pub(super) stream: ReplicationStream,
@@ -30,6 +35,9 @@ pub(super) struct Streaming {
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
+    catalog_watch: CatalogWatch,
+    /// For each partition or child that is sent under an ancestor, the id of that ancestor.
+    owners: HashMap<u32, u32>,
     /// The transaction of the last lookup, whose other tables need not wait until it is visible.
     visible_xid: Option<u32>,
     /// Between two tables of a snapshot, pending messages are decoded first, up to this time.
@@ -61,6 +69,8 @@ impl Streaming {
             known_columns: KnownColumns::default(),
             received,
             queries: None,
+            catalog_watch: CatalogWatch::new(),
+            owners: HashMap::new(),
             visible_xid: None,
             catch_up_until: None,
             next_heartbeat,
@@ -77,6 +87,9 @@ impl Streaming {
         snapshots: &mut Snapshots,
         deadline: Instant,
     ) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {
+        let settings = &self.envelopes.settings;
+        let checked = self.catalog_watch.check(&mut self.queries, snapshots, settings).await;
+        checked.map_or(Ok(()), |refusal| Err(Error::failed(refusal)))?;
         let deadline = self.next_heartbeat.map_or(deadline, |next| next.min(deadline));
         self.decoder.set_time(clock::now_ns());
         loop {
@@ -166,20 +179,14 @@ impl Streaming {
                 Some(Received::Progress(lsn)) => self.decoder.advance(lsn),
                 Some(Received::Data(lsn, data)) => match Message::parse(data).map_err(failure)? {
                     Message::Relation(relation) => {
-                        self.signal_table_id.take_if(|id| *id == relation.id);
-                        if self.envelopes.settings.is_signal_table(&relation.name) {
-                            self.signal_table_id = Some(relation.id);
-                        }
-                        let definition = self.look_up(&relation).await.map_err(|error| {
-                            failure(error.context(format_args!("look up table {}", relation.name)))
-                        })?;
-                        if let Some(definition) = &definition {
-                            report_unidentified_key(&relation, definition, &self.envelopes)?;
-                        }
-                        self.decoder.define(relation.id, definition.as_ref())?;
+                        self.define(&relation).await?;
                         if Instant::now() >= deadline {
                             break;
                         }
+                    }
+                    Message::Truncate { table_ids } => {
+                        let table_ids = self.truncated_tables(table_ids).await?;
+                        self.decode(lsn, Message::Truncate { table_ids }, snapshots)?;
                     }
                     message => self.decode(lsn, message, snapshots)?,
                 },
@@ -237,25 +244,60 @@ impl Streaming {
         Ok(())
     }
 
-    async fn look_up(&mut self, relation: &Relation) -> DatabaseResult<Option<TableDefinition>> {
-        let settings = Arc::clone(&self.envelopes.settings);
-        if !settings.is_captured(&relation.name)? {
-            return Ok(None);
+    async fn define(&mut self, relation: &Relation) -> Result<()> {
+        self.signal_table_id.take_if(|id| *id == relation.id);
+        if self.envelopes.settings.is_signal_table(&relation.name) {
+            self.signal_table_id = Some(relation.id);
         }
-        let publication = &settings.replication.publication;
+        let found = self.look_up(relation).await.map_err(|error| {
+            failure(error.context(format_args!("look up table {}", relation.name)))
+        })?;
+        self.owners.remove(&relation.id);
+        if let Some((definition, owner_id)) = &found {
+            self.owners.extend(owner_id.map(|id| (relation.id, id)));
+            report_unidentified_key(relation, definition, &self.envelopes)?;
+        }
+        self.decoder.define(relation.id, found.as_ref().map(|(definition, _)| definition))
+    }
+
+    async fn look_up(&mut self, relation: &Relation) -> DatabaseResult<Option<Found>> {
+        let settings = Arc::clone(&self.envelopes.settings);
         let (xid, known) = (self.decoder.xid(), self.known_columns.clone());
         let awaited = (self.visible_xid.replace(xid) != Some(xid)).then_some(xid);
         // Checking the idle connection first would take another round trip.
         if let Some(connection) = &mut self.queries
             && let Ok(found) =
-                read_definition(connection, relation, publication, &known, awaited).await
+                read_definition(connection, relation, &settings, &known, awaited).await
         {
-            return Ok(Some(found));
+            return Ok(found);
         }
         self.queries = None;
-        read_definition(self.queries().await?, relation, publication, &known, awaited)
-            .await
-            .map(Some)
+        read_definition(self.queries().await?, relation, &settings, &known, awaited).await
+    }
+
+    /// Leaves one member of each ancestor that was truncated as a whole. The event of any other
+    /// member would tell a consumer to remove the rows of all members.
+    async fn truncated_tables(&mut self, mut ids: Vec<u32>) -> Result<Vec<u32>> {
+        let settings = Arc::clone(&self.envelopes.settings);
+        if settings.is_skipped("t") || !ids.iter().any(|id| self.owners.contains_key(id)) {
+            return Ok(ids);
+        }
+        let (connection, all) = (self.queries().await.map_err(failure)?, Patterns::default());
+        let selections = selection::read(connection, &all, &settings).await.map_err(failure)?;
+        for selection::Selection { table, members, .. } in selections {
+            let is_member = |id: &u32| self.owners.get(id) == Some(&table.id);
+            let Some(member) = ids.iter().copied().find(is_member) else { continue };
+            if !members.iter().all(|id| ids.contains(id)) {
+                return Err(Error::permanent(format!(
+                    "a part of table {} was truncated, which no event can express: delete these \
+                    rows from the copies, and set skipped.operations=t until the task has passed \
+                    the statement",
+                    table.name
+                )));
+            }
+            ids.retain(|id| *id == member || !is_member(id) && *id != table.id);
+        }
+        Ok(ids)
     }
 
     async fn add_heartbeat(&mut self, interval: Duration) {
@@ -283,14 +325,29 @@ impl Streaming {
 async fn read_definition(
     connection: &mut Connection,
     relation: &Relation,
-    publication: &str,
+    settings: &Settings,
     known: &KnownColumns,
     awaited_xid: Option<u32>,
-) -> DatabaseResult<TableDefinition> {
+) -> DatabaseResult<Option<Found>> {
     if let Some(xid) = awaited_xid {
         catalog::wait_until_visible(connection, xid).await?;
     }
-    catalog::streamed(connection, relation, publication, known).await
+    let is_captured = settings.is_captured(&relation.name)?;
+    let mut ancestors = Vec::new();
+    if !is_captured || settings.replication.publishes_via_root {
+        ancestors = catalog::ancestors(connection, relation.id).await?;
+    }
+    let name = &settings.replication.publication;
+    Ok(match selection::owner(is_captured, ancestors, settings)? {
+        Some(owner) => {
+            let definition = catalog::streamed_under(connection, relation, &owner, name, known);
+            Some((definition.await?, Some(owner.id)))
+        }
+        None if is_captured => {
+            Some((catalog::streamed(connection, relation, name, known).await?, None))
+        }
+        None => None,
+    })
 }
 
 /// PostgreSQL sends the old row of an update only if the replica identity changes.
@@ -306,8 +363,9 @@ fn report_unidentified_key(
         drops::count("unidentified-key", 1);
         tracing::warn!(
             "the key column {name}.{} is not in the replica identity: if it is updated, a keyed \
-            sink keeps the old row too; set REPLICA IDENTITY FULL",
-            column.name
+            sink keeps the old row too; {}",
+            column.name,
+            definition.identity_advice()
         );
     }
     Ok(())
