@@ -1,5 +1,6 @@
 //! The keys `column.truncate.to.N.chars`, `column.mask.with.N.chars` and
-//! `column.mask.hash[.v2].ALGORITHM.with.salt.SALT`, which change values but not record keys.
+//! `column.mask.hash[.v2].ALGORITHM.with.salt.SALT`. Unlike in Debezium, they also apply to
+//! record keys and to columns that are not strings.
 
 use aws_lc_rs::digest::{self, Algorithm};
 use connect_api::config::KeyError;

@@ -13,7 +13,7 @@ pub(crate) mod tests;
 
 pub(crate) use masks::Mask;
 pub(crate) use names::{Adjustment, TableName};
-pub(crate) use patterns::{MatchResult, Patterns};
+pub(crate) use patterns::{ColumnName, MatchResult, Patterns};
 pub(crate) use replication::{PublicationMode, Replication, SnapshotMode};
 pub(crate) use settings::{ConversionFailure, Settings};
 pub(crate) use signals::{Signal, SignalData};

@@ -3,10 +3,14 @@
 //! Invariant: a pattern that reaches its backtracking limit is an error. As a mismatch, it would
 //! reveal an excluded column or lose an included table.
 
+use std::iter;
+
 use connect_api::config::KeyError;
 use connect_api::{ConfigMap, Error};
 use connect_postgres::{Cause, DatabaseError};
 use java::Pattern;
+
+use super::names::TableName;
 
 #[derive(Default)]
 pub(crate) struct Patterns(Vec<Pattern>);
@@ -17,10 +21,19 @@ pub(crate) struct MatchError(String);
 
 pub(crate) type MatchResult<T> = Result<T, MatchError>;
 
+/// A column, with the other tables that have rows of its table.
+#[derive(Clone, Copy)]
+pub(crate) struct ColumnName<'a> {
+    pub(crate) database: &'a str,
+    pub(crate) table: &'a TableName,
+    pub(crate) relatives: &'a [TableName],
+    pub(crate) column: &'a str,
+}
+
 /// An include list or an exclude list.
 pub(crate) struct Filter {
     pub(crate) included: Patterns,
-    excluded: Patterns,
+    pub(crate) excluded: Patterns,
 }
 
 impl Patterns {
@@ -74,6 +87,38 @@ impl Patterns {
     pub(crate) fn lists(&self, name: &str) -> MatchResult<bool> {
         for pattern in self.0.iter().filter(|it| !has_wildcard(it)) {
             if is_match(pattern, name)? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Whether a rule that hides values applies to a column. A rule that matched nothing would
+    /// reveal them, so it may also name a related table, omit the schema, or add the database.
+    pub(crate) fn hides(&self, name: &ColumnName) -> MatchResult<bool> {
+        let ColumnName { database, table, relatives, column } = *name;
+        if self.matches(&format!("{table}.{column}"))? {
+            return Ok(true);
+        }
+        // A negation matches the other spellings of the very columns that it exempts.
+        let is_positive =
+            |it: &&Pattern| !["(?!", "(?<!"].iter().any(|not| it.as_str().contains(not));
+        for pattern in self.0.iter().filter(is_positive) {
+            let source = pattern.as_str().replace('\\', "").to_lowercase();
+            let starts_with = |part: &str| source.starts_with(&format!("{}.", part.to_lowercase()));
+            // `audit.*` means a schema, and must not match the table `audit_log` of another one.
+            let is_explicit =
+                !has_wildcard(pattern) || source.ends_with(&format!(".{}", column.to_lowercase()));
+            for table in iter::once(table).chain(relatives) {
+                let short = is_explicit || starts_with(&table.table);
+                if is_match(pattern, &format!("{table}.{column}"))?
+                    || short && is_match(pattern, &format!("{}.{column}", table.table))?
+                    || is_explicit && is_match(pattern, &format!("{database}.{table}.{column}"))?
+                {
+                    return Ok(true);
+                }
+            }
+            if !has_wildcard(pattern) && !source.contains('.') && is_match(pattern, column)? {
                 return Ok(true);
             }
         }

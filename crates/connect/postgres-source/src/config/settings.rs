@@ -111,6 +111,12 @@ impl Settings {
         self.captured.includes(name)
     }
 
+    pub(crate) const fn has_column_rules(&self) -> bool {
+        !(self.masks.is_empty()
+            && self.columns.included.is_empty()
+            && self.columns.excluded.is_empty())
+    }
+
     /// Whether the task may take a snapshot of a table that nobody has requested. An incremental
     /// snapshot cannot run a custom query, and would send the rows that the query omits.
     pub(crate) fn allows_snapshot(&self, name: &TableName) -> MatchResult<bool> {

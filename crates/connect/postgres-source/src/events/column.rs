@@ -1,11 +1,15 @@
 //! One field of a table's key or value.
+//!
+//! Invariant: no value passes a rule that hides it. A masked or hashed column of any type becomes a
+//! string. Where a rule cannot be applied, the task fails before it sends the value.
 
-use connect_api::data::{Field, SchemaBuilder, Type, Value};
+use connect_api::data::{Field, Schema, SchemaBuilder, Type, Value};
 use connect_api::drops;
 use connect_api::{Error, Result};
 use tracing::warn;
 
-use crate::config::{ConversionFailure, Mask, Patterns, Settings, TableName};
+use super::table::TableDefinition;
+use crate::config::{ConversionFailure, Mask, Settings, TableName};
 use crate::types::{Codec, SourceType};
 use crate::wire::Cell;
 
@@ -27,6 +31,8 @@ pub(super) struct Column {
     codec: Codec,
     /// The mask and the declared length.
     mask: Option<(Mask, usize)>,
+    /// The length of `column.truncate.to.N.chars` for a column that cannot be truncated.
+    length_max: Option<usize>,
     absent: Value,
     unavailable: Option<Value>,
     on_failure: ConversionFailure,
@@ -57,8 +63,101 @@ impl ColumnDefinition {
 }
 
 impl Column {
-    /// A field without masks and annotations, as in a key. `None` for an unknown type.
-    pub(super) fn new(
+    pub(super) fn of_key(
+        table: &TableDefinition,
+        index: usize,
+        settings: &Settings,
+    ) -> Result<Self> {
+        let definition = &table.columns[index];
+        let name = format!("{}.{}", table.name, definition.name);
+        let mask = table.mask(&definition.name, settings)?;
+        if let Some(Mask::Replace(_)) = mask {
+            return Err(Error::config(format!(
+                "a mask on the key column {name} would give all rows the same key: list the column \
+                in column.mask.hash.v2.SHA-256.with.salt.SALT instead, or set message.key.columns \
+                to other columns"
+            )));
+        }
+        let Some(mut column) = Self::masked(&table.name, index, definition, mask, true, settings)
+        else {
+            return Err(Error::config(format!(
+                "key column {name} has an unknown type: set include.unknown.datatypes=true"
+            )));
+        };
+        if let Some(Mask::Truncate(length)) = mask {
+            column.length_max = Some(*length);
+        }
+        Ok(column)
+    }
+
+    /// A field of the value, or `None` if the column is omitted.
+    pub(super) fn of_value(
+        table: &TableDefinition,
+        index: usize,
+        is_in_key: bool,
+        settings: &Settings,
+    ) -> Result<Option<Self>> {
+        let definition = &table.columns[index];
+        if !table.includes(&definition.name, settings)? {
+            return Ok(None);
+        }
+        let (mask, table) = (table.mask(&definition.name, settings)?, &table.name);
+        let name = format!("{table}.{}", definition.name);
+        let Some(mut column) = Self::masked(table, index, definition, mask, is_in_key, settings)
+        else {
+            drops::count("omitted-column", 1);
+            let kind = &definition.source.name;
+            warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
+            return Ok(None);
+        };
+        if let Some(default) = definition.default.as_ref().filter(|_| definition.is_required) {
+            column.codec = column.codec.with_any_default(default);
+        }
+        if let Some(mask @ Mask::Truncate(length)) = mask {
+            let schema = &column.codec.schema;
+            let is_decimal = schema.name.as_deref() == Some(Schema::DECIMAL);
+            if matches!(schema.kind, Type::String | Type::Bytes) && !is_decimal {
+                column.set_mask(mask, usize::MAX);
+            } else {
+                column.length_max = Some(*length);
+            }
+        }
+        if settings.propagated_columns.matches(&name)?
+            || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))?
+        {
+            column.codec = column.codec.map_schema(|schema| definition.annotate(schema));
+        }
+        column.absent = column.codec.absent_value();
+        Ok(Some(column))
+    }
+
+    /// Applies a mask or a hash, but no truncation. The hash of a key keeps its full length, because
+    /// shorter hashes would merge rows.
+    fn masked(
+        table: &TableName,
+        index: usize,
+        definition: &ColumnDefinition,
+        mask: Option<&Mask>,
+        is_in_key: bool,
+        settings: &Settings,
+    ) -> Option<Self> {
+        let column = Self::new(table, index, definition, settings);
+        let Some(mask @ (Mask::Replace(_) | Mask::Hash { .. })) = mask else { return column };
+        let (mut column, length) =
+            match column.filter(|it| it.codec.schema.kind == Type::String && !is_in_key) {
+                Some(column) => (column, definition.source.length_and_scale().0 as usize),
+                None => {
+                    let source = SourceType::new("text", -1);
+                    let text = ColumnDefinition { source, default: None, ..definition.clone() };
+                    (Self::new(table, index, &text, settings)?, usize::MAX)
+                }
+            };
+        column.set_mask(mask, length);
+        Some(column)
+    }
+
+    /// A field without masks and annotations. `None` for an unknown type.
+    fn new(
         table: &TableName,
         index: usize,
         definition: &ColumnDefinition,
@@ -76,6 +175,7 @@ impl Column {
             qualified_name: format!("{table}.{name}"),
             field_name: settings.naming.field(name),
             mask: None,
+            length_max: None,
             absent: codec.absent_value(),
             unavailable: codec.unavailable_value(&settings.placeholder),
             on_failure: settings.conversion_failure,
@@ -84,43 +184,9 @@ impl Column {
         })
     }
 
-    /// A field of the value, or `None` if the column is omitted.
-    pub(super) fn of_value(
-        table: &TableName,
-        index: usize,
-        definition: &ColumnDefinition,
-        settings: &Settings,
-    ) -> Result<Option<Self>> {
-        let name = format!("{table}.{}", definition.name);
-        if !settings.columns.includes(&name)? {
-            return Ok(None);
-        }
-        let Some(mut column) = Self::new(table, index, definition, settings) else {
-            drops::count("omitted-column", 1);
-            let kind = &definition.source.name;
-            warn!("column {name} of type {kind} is omitted: set include.unknown.datatypes=true");
-            return Ok(None);
-        };
-        if let Some(default) = definition.default.as_ref().filter(|_| definition.is_required) {
-            column.codec = column.codec.with_any_default(default);
-        }
-        if let Some(mask) = Patterns::find(&settings.masks, &name)? {
-            if let (Type::String, _) | (Type::Bytes, Mask::Truncate(_)) =
-                (&column.codec.schema.kind, mask)
-            {
-                column.codec = column.codec.map_schema(|schema| mask.annotate(schema));
-                column.mask = Some((mask.clone(), definition.source.length_and_scale().0 as usize));
-            } else {
-                warn!("column {name} is not masked or truncated, because it is not a string");
-            }
-        }
-        if settings.propagated_columns.matches(&name)?
-            || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))?
-        {
-            column.codec = column.codec.map_schema(|schema| definition.annotate(schema));
-        }
-        column.absent = column.codec.absent_value();
-        Ok(Some(column))
+    fn set_mask(&mut self, mask: &Mask, length: usize) {
+        self.codec = self.codec.clone().map_schema(|schema| mask.annotate(schema));
+        self.mask = Some((mask.clone(), length));
     }
 
     /// The column's value, or `None` if its schema had to become optional first. That happens for a
@@ -128,6 +194,14 @@ impl Column {
     pub(super) fn read(&mut self, row: &[Cell]) -> Result<Option<Value>> {
         let converted = match (row.get(self.index), &self.unavailable) {
             (Some(Cell::Text(text)), _) => {
+                if let Some(length) = self.length_max.filter(|it| text.chars().nth(*it).is_some()) {
+                    return Err(Error::config(format!(
+                        "column {} has a value that column.truncate.to.{length}.chars would cut, \
+                        but it is in the key or is not a string: hash the column instead, or remove \
+                        it from that rule",
+                        self.qualified_name
+                    )));
+                }
                 if let Some(loss) = self.codec.loss(text) {
                     drops::count("inexact-value", 1);
                     if !std::mem::replace(&mut self.has_reported_loss, true) {

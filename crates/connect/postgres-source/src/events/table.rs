@@ -1,13 +1,14 @@
 //! A captured table: its topic, and the schemas and values of its keys and rows.
 
 use std::collections::HashSet;
+use std::iter;
 use std::sync::Arc;
 
 use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type, Value};
 use connect_api::{Error, Header, Result};
 
 use super::column::{Column, ColumnDefinition};
-use crate::config::{MatchResult, Settings, TableName};
+use crate::config::{ColumnName, Mask, MatchResult, Settings, TableName};
 use crate::schemas::structure;
 use crate::wire::Cell;
 
@@ -19,6 +20,10 @@ pub(crate) struct TableDefinition {
     pub(crate) fields: Vec<usize>,
     /// Indexes into `columns`.
     pub(crate) key: Vec<usize>,
+    /// The tables that share rows with this one, so that their rules for columns apply too. The
+    /// ancestors come first.
+    pub(crate) relatives: Vec<TableName>,
+    pub(crate) ancestor_count: usize,
     /// False if `REPLICA IDENTITY FULL` would make PostgreSQL reject the table's updates, because
     /// the publication omits a column.
     pub(crate) allows_full_identity: bool,
@@ -61,13 +66,41 @@ impl TableDefinition {
         let (key, mut needed) = (self.configured_key(settings)?, Vec::new());
         for (index, ColumnDefinition { name, .. }) in self.columns.iter().enumerate() {
             if key.contains(&index)
-                || self.fields.contains(&index)
-                    && settings.columns.includes(&format!("{}.{name}", self.name))?
+                || self.fields.contains(&index) && self.includes(name, settings)?
             {
                 needed.push(name.as_str());
             }
         }
         Ok(needed)
+    }
+
+    /// Whether `column.include.list` and `column.exclude.list` let a column into the value.
+    pub(super) fn includes(&self, column: &str, settings: &Settings) -> MatchResult<bool> {
+        let filter = &settings.columns;
+        for table in iter::once(&self.name).chain(&self.relatives[..self.ancestor_count]) {
+            if filter.included.is_empty_or_matches(&format!("{table}.{column}"))? {
+                return Ok(!filter.excluded.hides(&self.column_name(column, settings))?);
+            }
+        }
+        Ok(false)
+    }
+
+    pub(crate) fn mask<'a>(
+        &self,
+        column: &str,
+        settings: &'a Settings,
+    ) -> MatchResult<Option<&'a Mask>> {
+        for (patterns, mask) in &settings.masks {
+            if patterns.hides(&self.column_name(column, settings))? {
+                return Ok(Some(mask));
+            }
+        }
+        Ok(None)
+    }
+
+    fn column_name<'a>(&'a self, column: &'a str, settings: &'a Settings) -> ColumnName<'a> {
+        let database = &settings.connection.database;
+        ColumnName { database, table: &self.name, relatives: &self.relatives, column }
     }
 
     /// The remedy for a replica identity that lacks a column of the key.
@@ -103,18 +136,11 @@ impl TableDefinition {
 
 impl Table {
     pub(crate) fn new(definition: &TableDefinition, settings: &Settings) -> Result<Self> {
-        let TableDefinition { name, columns, .. } = definition;
-        let key_column = |index: usize| {
-            Column::new(name, index, &columns[index], settings).ok_or_else(|| {
-                Error::config(format!(
-                    "key column {name}.{} has an unknown type: set include.unknown.datatypes=true",
-                    columns[index].name
-                ))
-            })
+        let (name, key_indexes) = (&definition.name, definition.configured_key(settings)?);
+        let key = key_indexes.iter().map(|index| Column::of_key(definition, *index, settings));
+        let value_column = |index: &usize| {
+            Column::of_value(definition, *index, key_indexes.contains(index), settings).transpose()
         };
-        let key = definition.configured_key(settings)?.into_iter().map(key_column);
-        let value_column =
-            |index: &usize| Column::of_value(name, *index, &columns[*index], settings).transpose();
         let value = definition.fields.iter().filter_map(value_column).collect::<Result<_>>()?;
         let topic = settings.naming.topic(name);
         let schema_name = |suffix| settings.naming.schema(&topic, suffix);

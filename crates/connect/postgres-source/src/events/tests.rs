@@ -39,6 +39,8 @@ fn definition(name: &str) -> TableDefinition {
         columns: vec![column("id"), column("n")],
         fields: vec![0, 1],
         key: vec![0],
+        relatives: vec![table("root")],
+        ancestor_count: 1,
         allows_full_identity: true,
     }
 }
@@ -183,4 +185,37 @@ fn a_pattern_at_its_backtracking_limit_does_not_reveal_a_column() {
         let error = Table::new(&definition, &settings).err().expect(key);
         assert!(error.message.contains("backtracking"));
     }
+}
+
+/// The key and the row of an insert of `(12, 3456)`.
+fn inserted(keys: &str) -> connect_api::Result<String> {
+    let record = records(keys, Change::Insert(vec![cell(12), cell(3456)]))?.remove(0);
+    Ok(format!("{} {}", record.key.value, record.value.value.get("after").unwrap()))
+}
+
+#[test]
+fn a_rule_hides_a_column_under_each_of_its_names() {
+    for name in
+        ["public.t.n", "public.root.n", "t.n", r"T\.[n-z]+", "r.*[.]?.n", "n", "d.public.t.n"]
+    {
+        let masked = inserted(&format!("column.mask.with.2.chars={name}"));
+        assert_eq!(masked.unwrap(), "Struct{id=12} Struct{id=12,n=**}", "{name}");
+        let excluded = inserted(&format!("column.exclude.list={name}"));
+        assert_eq!(excluded.unwrap(), "Struct{id=12} Struct{id=12}", "{name}");
+    }
+}
+
+#[test]
+fn a_rule_for_other_tables_hides_nothing() {
+    for name in ["ro.*", "i.", "other.t.n", r"(?!public\.t\.).*"] {
+        let row = inserted(&format!("column.exclude.list={name}"));
+        assert_eq!(row.unwrap(), "Struct{id=12} Struct{id=12,n=3456}", "{name}");
+    }
+}
+
+#[test]
+fn a_value_that_cannot_be_truncated_passes_only_if_it_is_short_enough() {
+    assert!(inserted("column.truncate.to.4.chars=.*").is_ok());
+    assert!(inserted("column.truncate.to.3.chars=.*").unwrap_err().message.contains("public.t.n"));
+    assert!(inserted("column.truncate.to.1.chars=.*id").unwrap_err().message.contains("t.id"));
 }

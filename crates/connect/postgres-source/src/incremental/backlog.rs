@@ -55,6 +55,9 @@ pub(super) struct Cursor {
     pub(super) order: Vec<String>,
     pub(super) key: Vec<String>,
     pub(super) row_count: u64,
+    /// An offset must not reveal a masked key, so a restarted task reads such a table again.
+    #[serde(skip)]
+    pub(super) is_masked: bool,
 }
 
 impl Backlog {
@@ -72,7 +75,7 @@ impl Backlog {
     pub(super) fn offset_entries(&self) -> Vec<(Text, Value)> {
         let entries = [
             (TABLES, (!self.requests.is_empty()).then(|| to_json(&self.requests))),
-            (CURSOR, self.cursor.as_ref().map(to_json)),
+            (CURSOR, self.cursor.as_ref().filter(|it| !it.is_masked).map(to_json)),
             (UNREAD, (!self.unread.is_empty()).then(|| to_json(&self.unread))),
             (ENTRIES, self.entries.as_ref().map(to_json)),
             (PAUSED, self.is_paused.then(|| true.into())),
@@ -117,7 +120,8 @@ mod tests {
 
     fn backlog(tables: &[&str], is_started: bool) -> Backlog {
         let request = |table: &&str| Request { table: (*table).to_owned(), ..Request::default() };
-        let cursor = Cursor { table_id: 7, order: Vec::new(), key: vec!["'".into()], row_count: 1 };
+        let key = vec!["'".into()];
+        let cursor = Cursor { table_id: 7, order: Vec::new(), key, row_count: 1, is_masked: false };
         let requests = tables.iter().map(request).collect();
         Backlog { requests, cursor: is_started.then_some(cursor), ..Backlog::default() }
     }
@@ -142,6 +146,13 @@ mod tests {
             backlog(&["a", "b", "a"], false).requests.into_iter().for_each(|it| twice.add(it));
             assert_eq!(twice, backlog(expected, is_started));
         }
+    }
+
+    #[test]
+    fn an_offset_has_no_masked_key() {
+        let mut masked = backlog(&["a"], true);
+        masked.cursor.as_mut().unwrap().is_masked = true;
+        assert_eq!(masked.offset_entries(), backlog(&["a"], false).offset_entries());
     }
 
     #[test]

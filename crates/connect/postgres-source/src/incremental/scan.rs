@@ -53,6 +53,8 @@ pub(super) struct Scan {
     order: Vec<OrderColumn>,
     /// Changes with the types, collations and values of these columns.
     order_version: String,
+    /// Whether a mask applies to one of these columns.
+    is_order_masked: bool,
     /// The highest key at the start. The stream has all later rows.
     pub(super) end: Option<Vec<String>>,
     sizing: Sizing,
@@ -92,21 +94,15 @@ impl Scan {
         }
         let version = lock(connection, &table.name).await?;
         let publication = settings.replication.streamed_publication();
-        let definition = catalog::current(connection, table, publication).await?;
+        let definition = catalog::current(connection, table, publication, settings).await?;
         let order = order(&definition, request, settings)?;
         let is_physical = order.iter().any(|it| it.quoted == ROW_ADDRESS);
-        let order_version = if is_physical {
-            let ids = list(members, u32::to_string);
-            format!("SELECT ARRAY(SELECT pg_relation_filenode(unnest('{{{ids}}}'::oid[])))")
-        } else {
-            let names = list(&order, |it| quote_literal(&definition.columns[it.index].name));
-            format!(
-                "SELECT ARRAY(SELECT xmin FROM pg_attribute
-                    WHERE attrelid = {} AND attname IN ({names}) ORDER BY attnum)",
-                table.id
-            )
-        };
+        let order_version = order_version(table.id, members, &definition, &order);
         let order_version = texts(&connection.cells(&order_version).await?)?.concat();
+        let mut is_order_masked = false;
+        for column in order.iter().filter_map(|it| definition.columns.get(it.index)) {
+            is_order_masked |= definition.mask(&column.name, settings)?.is_some();
+        }
         let needed = definition.needed_columns(settings)?;
         let columns = definition.columns.iter().enumerate().map(|(index, column)| {
             let is_read =
@@ -133,6 +129,7 @@ impl Scan {
             rows: filtered,
             order,
             order_version,
+            is_order_masked,
             end: None,
             sizing: Sizing::new(settings.chunk_rows_max, toast_bytes),
             flushed: None,
@@ -228,7 +225,8 @@ impl Scan {
     /// The position after a row.
     pub(super) fn cursor(&self, row: &[Cell], row_count: u64) -> DatabaseResult<Cursor> {
         let key = texts(self.key(row))?;
-        Ok(Cursor { table_id: self.table_id, order: self.order_text(), key, row_count })
+        let (table_id, is_masked) = (self.table_id, self.is_order_masked);
+        Ok(Cursor { table_id, order: self.order_text(), key, row_count, is_masked })
     }
 
     pub(super) fn continues(&self, cursor: &Cursor) -> bool {
@@ -268,6 +266,24 @@ impl Scan {
     fn order_text(&self) -> Vec<String> {
         self.order.iter().map(|it| it.quoted.clone()).chain([self.order_version.clone()]).collect()
     }
+}
+
+/// A query whose result changes when the rows get another order.
+fn order_version(
+    table_id: u32,
+    members: &[u32],
+    definition: &TableDefinition,
+    order: &[OrderColumn],
+) -> String {
+    if order.iter().any(|it| it.quoted == ROW_ADDRESS) {
+        let ids = list(members, u32::to_string);
+        return format!("SELECT ARRAY(SELECT pg_relation_filenode(unnest('{{{ids}}}'::oid[])))");
+    }
+    format!(
+        "SELECT ARRAY(SELECT xmin FROM pg_attribute
+            WHERE attrelid = {table_id} AND attname IN ({}) ORDER BY attnum)",
+        list(order, |it| quote_literal(&definition.columns[it.index].name))
+    )
 }
 
 /// A query for the bytes that these tables store outside their rows.

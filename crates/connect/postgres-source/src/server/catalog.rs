@@ -101,6 +101,13 @@ struct Attribute {
 }
 
 #[derive(Deserialize)]
+struct Relative {
+    #[serde(flatten)]
+    name: TableName,
+    is_partition: bool,
+}
+
+#[derive(Deserialize)]
 struct Names {
     array: Vec<String>,
 }
@@ -178,6 +185,7 @@ pub(crate) async fn current(
     connection: &mut Connection,
     table: &ListedTable,
     publication: Option<&str>,
+    settings: &Settings,
 ) -> DatabaseResult<TableDefinition> {
     let type_ids = format!("SELECT atttypid FROM pg_attribute WHERE attrelid = '{}'", table.id);
     let Description { attributes, types } =
@@ -195,6 +203,7 @@ pub(crate) async fn current(
         columns: attributes.iter().filter(|it| !it.is_unpublished).map(column).collect(),
     };
     let mut definition = define(&relation, &attributes, &types);
+    relate(connection, &mut definition, Some(table.id), settings).await?;
     definition.fields.retain(|index| {
         let name = &relation.columns[*index].name;
         definition.key.contains(index)
@@ -222,14 +231,16 @@ pub(crate) async fn wait_until_visible(
 pub(crate) async fn streamed(
     connection: &mut Connection,
     relation: &Relation,
-    publication: &str,
+    settings: &Settings,
     known: &KnownColumns,
 ) -> DatabaseResult<TableDefinition> {
+    let publication = &settings.replication.publication;
     let ids: Vec<_> = relation.columns.iter().map(|column| column.type_id.to_string()).collect();
     let type_ids = format!("SELECT unnest('{{{}}}'::oid[])", ids.join(","));
     let table = &relation.name;
     let Description { mut attributes, types } =
         describe(connection, relation.id, &type_ids, Some(publication)).await?;
+    let existing_id = (!attributes.is_empty()).then_some(relation.id);
     if attributes.is_empty() {
         let [schema, name] = [&table.schema, &table.table].map(|it| quote_literal(it));
         let successor = format!(
@@ -255,6 +266,7 @@ pub(crate) async fn streamed(
         }
     }
     let mut definition = define(relation, &attributes, &types);
+    relate(connection, &mut definition, existing_id, settings).await?;
     let mut known_columns = known.of_table(relation.id);
     for column in &mut definition.columns {
         if attributes.iter().all(|it| it.name != column.name)
@@ -263,6 +275,13 @@ pub(crate) async fn streamed(
             (column.is_required, column.default) = (column.is_required || is_required, default);
         }
     }
+    report_omissions(&mut definition, &attributes);
+    Ok(definition)
+}
+
+/// Warns of the columns that the changes lack, and removes a key that is incomplete without them.
+fn report_omissions(definition: &mut TableDefinition, attributes: &[Attribute]) {
+    let table = &definition.name;
     if let Some(Attribute { name, .. }) = attributes.iter().find(|it| it.is_in_deferrable_key) {
         connect_api::drops::count("deferrable-key", 1);
         tracing::warn!(
@@ -270,8 +289,8 @@ pub(crate) async fn streamed(
             sink loses rows; set message.key.columns to columns that are always unique"
         );
     }
-    for Attribute { name, is_generated, is_unpublished, key_index, .. } in &attributes {
-        if relation.columns.iter().any(|column| column.name == *name) {
+    for Attribute { name, is_generated, is_unpublished, key_index, .. } in attributes {
+        if definition.columns.iter().any(|column| column.name == *name) {
             continue;
         }
         if *is_generated {
@@ -291,7 +310,6 @@ pub(crate) async fn streamed(
             );
         }
     }
-    Ok(definition)
 }
 
 /// As [`streamed`], for a partition or child whose changes are sent under an ancestor. The records
@@ -300,7 +318,7 @@ pub(crate) async fn streamed_under(
     connection: &mut Connection,
     relation: &Relation,
     ancestor: &Ancestor,
-    publication: &str,
+    settings: &Settings,
     known: &KnownColumns,
 ) -> DatabaseResult<TableDefinition> {
     let relation = Relation {
@@ -309,7 +327,7 @@ pub(crate) async fn streamed_under(
         identity: ReplicaIdentity::FullOrNothing,
         columns: relation.columns.clone(),
     };
-    let mut definition = streamed(connection, &relation, publication, known).await?;
+    let mut definition = streamed(connection, &relation, settings, known).await?;
     let query = format!(
         "SELECT ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = '{}' ORDER BY attnum)",
         ancestor.id
@@ -326,6 +344,44 @@ pub(crate) async fn streamed_under(
     }
     definition.fields = ordered;
     Ok(definition)
+}
+
+/// Adds the tables whose rules for columns apply too: the ancestors, and the descendants whose rows
+/// may be sent under this table. A dropped table has no id, and may have been a partition of any
+/// table with its columns.
+async fn relate(
+    connection: &mut Connection,
+    definition: &mut TableDefinition,
+    table_id: Option<u32>,
+    settings: &Settings,
+) -> DatabaseResult<()> {
+    if !settings.has_column_rules() {
+        return Ok(());
+    }
+    let names = "SELECT nspname AS schema, relname AS table, relispartition AS is_partition
+        FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace";
+    let query = if let Some(id) = table_id {
+        definition.relatives.extend(ancestors(connection, id).await?.into_iter().map(|it| it.name));
+        definition.ancestor_count = definition.relatives.len();
+        format!(
+            "WITH RECURSIVE down(id) AS (SELECT '{id}'::oid UNION
+                SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = id)
+            {names} JOIN down ON id = c.oid WHERE id <> '{id}'"
+        )
+    } else {
+        let columns = Vec::from_iter(definition.columns.iter().map(|it| quote_literal(&it.name)));
+        format!(
+            "{names} WHERE relkind = 'p' AND ARRAY[{}]::name[]
+                <@ ARRAY(SELECT attname FROM pg_attribute WHERE attrelid = c.oid)",
+            columns.join(", ")
+        )
+    };
+    for Relative { name, is_partition } in connection.rows(&query).await? {
+        if is_partition || table_id.is_none() || !settings.is_captured(&name)? {
+            definition.relatives.push(name);
+        }
+    }
+    Ok(())
 }
 
 /// Takes one round trip. `type_ids` is a query.
@@ -410,6 +466,8 @@ fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) 
         columns: relation.columns.iter().map(define).collect(),
         fields: (0..relation.columns.len()).collect(),
         key: key(relation, attributes),
+        relatives: Vec::new(),
+        ancestor_count: 0,
         allows_full_identity: !attributes.iter().any(|it| it.prevents_full_identity),
     }
 }

@@ -133,7 +133,8 @@ impl Snapshot {
         let settings = &self.envelopes.settings;
         let custom = settings.snapshot_queries.get(&table.name.to_string()).cloned();
         let publication = settings.replication.streamed_publication().filter(|_| custom.is_none());
-        let definition = catalog::current(&mut self.connection, table, publication).await?;
+        let definition =
+            catalog::current(&mut self.connection, table, publication, settings).await?;
         let columns = definition.needed_columns(settings)?.into_iter().map(quote_identifier);
         let columns = columns.collect::<Vec<_>>().join(", ");
         let query = custom.unwrap_or_else(|| format!("SELECT {columns} FROM {rows}"));

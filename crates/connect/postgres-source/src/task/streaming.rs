@@ -337,14 +337,13 @@ async fn read_definition(
     if !is_captured || settings.replication.publishes_via_root {
         ancestors = catalog::ancestors(connection, relation.id).await?;
     }
-    let name = &settings.replication.publication;
     Ok(match selection::owner(is_captured, ancestors, settings)? {
         Some(owner) => {
-            let definition = catalog::streamed_under(connection, relation, &owner, name, known);
+            let definition = catalog::streamed_under(connection, relation, &owner, settings, known);
             Some((definition.await?, Some(owner.id)))
         }
         None if is_captured => {
-            Some((catalog::streamed(connection, relation, name, known).await?, None))
+            Some((catalog::streamed(connection, relation, settings, known).await?, None))
         }
         None => None,
     })
