@@ -178,8 +178,11 @@ fn filters() -> Vec<ConfigKey> {
         text("message.prefix.include.list", "Patterns of the prefixes of messages to capture."),
         text("message.prefix.exclude.list", "Patterns of the prefixes of messages to omit."),
         text("snapshot.include.collection.list", "Patterns of the captured tables to snapshot."),
-        ConfigKey::new("skipped.operations", ConfigType::List, "Any of c, u, d and t, or none.")
-            .default("t"),
+        ConfigKey::new(
+            "skipped.operations",
+            ConfigType::List,
+            "Any of c, u, d and t, or none; if unset, a TRUNCATE fails the task.",
+        ),
         flag("skip.messages.without.change", false, "Omits updates of omitted columns only."),
     ]
 }

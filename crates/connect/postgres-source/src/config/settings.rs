@@ -46,6 +46,8 @@ pub(crate) struct Settings {
     pub(crate) placeholder: Bytes,
     pub(crate) conversion_failure: ConversionFailure,
     skipped_operations: Vec<String>,
+    /// Whether the user has yet to decide what a `TRUNCATE` means for the consumers.
+    pub(crate) stops_at_truncate: bool,
     pub(crate) skips_unchanged_rows: bool,
     pub(crate) has_tombstones: bool,
     pub(crate) has_transaction_metadata: bool,
@@ -64,6 +66,15 @@ impl Settings {
     pub(crate) fn read(config: &ConfigMap) -> Result<Self, KeyError> {
         let parsed = keys::definition().parse(config)?;
         keys::check_restricted(config)?;
+        let is_undecided = config.get("skipped.operations").is_none();
+        let is_outbox = config.iter().any(|(key, class)| {
+            key.starts_with("transforms.")
+                && key.ends_with(".type")
+                && class.contains("EventRouter")
+        });
+        let mut skipped_operations = skipped_operations(&parsed)?;
+        // The rows of an outbox are events that were sent, so nothing is copied from that table.
+        skipped_operations.extend((is_undecided && is_outbox).then(|| "t".to_owned()));
         Ok(Self {
             connector: config.get("name").unwrap_or("NAME").to_owned(),
             connection: connection(&parsed),
@@ -93,7 +104,8 @@ impl Settings {
                 "skip" => ConversionFailure::Skip,
                 _ => ConversionFailure::Warn,
             },
-            skipped_operations: skipped_operations(&parsed)?,
+            skipped_operations,
+            stops_at_truncate: is_undecided && !is_outbox,
             skips_unchanged_rows: parsed.boolean("skip.messages.without.change"),
             has_tombstones: parsed.boolean("tombstones.on.delete"),
             has_transaction_metadata: parsed.boolean("provide.transaction.metadata"),

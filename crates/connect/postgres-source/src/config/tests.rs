@@ -68,3 +68,12 @@ fn patterns_match_whole_names_in_any_case_and_may_contain_commas() {
         ["aa", "aaa", "b,c", "b"].map(|name| settings.is_captured(&table(name)).unwrap());
     assert_eq!(captured, [true, false, true, false]);
 }
+
+#[test]
+fn a_truncate_stops_the_task_unless_the_user_has_decided_or_the_table_is_an_outbox() {
+    let outbox = "transforms.t.type=io.debezium.transforms.outbox.EventRouter";
+    let outcomes = ["", "skipped.operations=t", "skipped.operations=none", outbox]
+        .map(settings)
+        .map(|it| (it.stops_at_truncate, it.is_skipped("t")));
+    assert_eq!(outcomes, [(true, false), (false, true), (false, false), (false, true)]);
+}

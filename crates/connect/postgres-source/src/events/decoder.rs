@@ -193,6 +193,14 @@ impl Decoder {
         Some(&self.tables.get(&table_id)?.as_ref()?.qualified_name)
     }
 
+    /// Whether a restarted task has passed the `TRUNCATE` at `lsn` before.
+    pub(crate) fn has_passed_truncate(&self, lsn: Lsn) -> bool {
+        self.position.partial.is_some_and(|last| {
+            last.xid == self.xid()
+                && (last.lsn > lsn || last.lsn == lsn && last.message_type == "TRUNCATE")
+        })
+    }
+
     pub(crate) const fn is_in_transaction(&self) -> bool {
         self.current.is_some()
     }

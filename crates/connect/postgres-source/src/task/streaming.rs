@@ -46,6 +46,9 @@ pub(super) struct Streaming {
     signal_table_id: Option<u32>,
     /// Executed at the end of their transaction, which a restart decodes again from its start.
     signals: Vec<Signal>,
+    /// Fails the next poll, after the changes before a `TRUNCATE` were returned. The user may then
+    /// empty the copies, which none of these changes must reach later.
+    stop: Option<Error>,
     /// The position of the last offset that was returned.
     reported: Option<Position>,
 }
@@ -76,6 +79,7 @@ impl Streaming {
             next_heartbeat,
             signal_table_id: None,
             signals,
+            stop: None,
             reported: None,
         }
     }
@@ -87,6 +91,7 @@ impl Streaming {
         snapshots: &mut Snapshots,
         deadline: Instant,
     ) -> Result<(Vec<Record>, Option<(Position, OffsetMap)>)> {
+        self.stop.take().map_or(Ok(()), Err)?;
         let settings = &self.envelopes.settings;
         let checked = self.catalog_watch.check(&mut self.queries, snapshots, settings).await;
         checked.map_or(Ok(()), |refusal| Err(Error::failed(refusal)))?;
@@ -104,7 +109,8 @@ impl Streaming {
             }
             // An offset after a signal's transaction must have the signal's effect.
             let has_signals = !self.signals.is_empty() && !self.decoder.is_in_transaction();
-            if !has_signals && (!self.decoder.records.is_empty() || Instant::now() >= deadline) {
+            let is_due = !self.decoder.records.is_empty() || Instant::now() >= deadline;
+            if self.stop.is_some() || !has_signals && is_due {
                 break;
             }
         }
@@ -185,8 +191,15 @@ impl Streaming {
                         }
                     }
                     Message::Truncate { table_ids } => {
-                        let table_ids = self.truncated_tables(table_ids).await?;
-                        self.decode(lsn, Message::Truncate { table_ids }, snapshots)?;
+                        match self.truncated_tables(lsn, table_ids).await {
+                            Ok(table_ids) => {
+                                self.decode(lsn, Message::Truncate { table_ids }, snapshots)?;
+                            }
+                            Err(error) => {
+                                self.stop = Some(error);
+                                break;
+                            }
+                        }
                     }
                     message => self.decode(lsn, message, snapshots)?,
                 },
@@ -277,9 +290,24 @@ impl Streaming {
 
     /// Leaves one member of each ancestor that was truncated as a whole. The event of any other
     /// member would tell a consumer to remove the rows of all members.
-    async fn truncated_tables(&mut self, mut ids: Vec<u32>) -> Result<Vec<u32>> {
+    async fn truncated_tables(&mut self, lsn: Lsn, mut ids: Vec<u32>) -> Result<Vec<u32>> {
         let settings = Arc::clone(&self.envelopes.settings);
-        if settings.is_skipped("t") || !ids.iter().any(|id| self.owners.contains_key(id)) {
+        if settings.is_skipped("t") || self.decoder.has_passed_truncate(lsn) {
+            return Ok(ids);
+        }
+        let mut names = Vec::from_iter(ids.iter().filter_map(|id| self.decoder.table_name(*id)));
+        if settings.stops_at_truncate && !names.is_empty() {
+            names.sort_unstable();
+            names.dedup();
+            return Err(Error::permanent(format!(
+                "table {} was truncated, and its copies still have the rows: either delete these \
+                rows from the copies once they have caught up, and set skipped.operations=t, which \
+                ignores every TRUNCATE; or set skipped.operations=none, which sends a truncate \
+                event to consumers that can apply it",
+                names.join(", ")
+            )));
+        }
+        if !ids.iter().any(|id| self.owners.contains_key(id)) {
             return Ok(ids);
         }
         let (connection, all) = (self.queries().await.map_err(failure)?, Patterns::default());
