@@ -226,15 +226,24 @@ fn types() -> Vec<ConfigKey> {
         choice("decimal.handling.mode", &["precise", "double", "string"], "The form of decimals."),
         choice("time.precision.mode", times, "The form of dates and times without a time zone."),
         choice("binary.handling.mode", binaries, "The form of binary values."),
-        choice("interval.handling.mode", &["numeric", "string"], "The form of intervals."),
+        text("interval.handling.mode", "The form of intervals; if unset, numeric where exact.")
+            .validator(unset_or(&["numeric", "string"])),
         choice("hstore.handling.mode", &["json", "map"], "The form of hstore values."),
         between(0, 18, "money.fraction.digits", "The scale of money.").default("2"),
-        flag("include.unknown.datatypes", false, "Sends other types as the bytes of their text."),
+        ConfigKey::new(
+            "include.unknown.datatypes",
+            Boolean,
+            "Sends other types as bytes, or omits them; if unset, they are sent as text.",
+        ),
         text("unavailable.value.placeholder", "Replaces an unchanged TOAST value.")
             .default("__debezium_unavailable_value"),
         text("column.propagate.source.type", "Patterns of columns whose schemas name their type."),
         text("datatype.propagate.source.type", "The same, by patterns of `schema.table.type`."),
-        choice("event.converting.failure.handling.mode", failures, "Handles inconvertible values."),
+        text(
+            "event.converting.failure.handling.mode",
+            "Handles values that do not fit their schema; if unset, they are sent as text.",
+        )
+        .validator(unset_or(failures)),
     ]
 }
 

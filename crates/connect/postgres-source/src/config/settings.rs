@@ -5,7 +5,7 @@ use std::net::Ipv6Addr;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use connect_api::config::{KeyError, ParsedConfig};
+use connect_api::config::{ConfigValue, KeyError, ParsedConfig};
 use connect_api::{Bytes, ConfigMap};
 use connect_postgres::{BindingMode, ConnectionSettings, SslMode, TlsSettings, parse_server};
 
@@ -20,6 +20,7 @@ use crate::types::{BinaryMode, DecimalMode, Modes, TimeMode};
 
 /// Stands for a timeout of 0.
 const NO_TIMEOUT: Duration = Duration::from_secs(u32::MAX as u64);
+const FAILURE_MODE: &str = "event.converting.failure.handling.mode";
 
 pub(crate) struct Settings {
     connector: String,
@@ -57,6 +58,8 @@ pub(crate) struct Settings {
 /// The handling of a value that its schema cannot represent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum ConversionFailure {
+    /// The field is a string in that record, and has PostgreSQL's text.
+    Text,
     Fail,
     Warn,
     Skip,
@@ -99,10 +102,11 @@ impl Settings {
             propagated_types: Patterns::read(config, "datatype.propagate.source.type")?,
             modes: modes(&parsed),
             placeholder: placeholder(&parsed)?,
-            conversion_failure: match parsed.string("event.converting.failure.handling.mode") {
-                "fail" => ConversionFailure::Fail,
-                "skip" => ConversionFailure::Skip,
-                _ => ConversionFailure::Warn,
+            conversion_failure: match parsed.optional_string(FAILURE_MODE) {
+                None => ConversionFailure::Text,
+                Some("fail") => ConversionFailure::Fail,
+                Some("skip") => ConversionFailure::Skip,
+                Some(_) => ConversionFailure::Warn,
             },
             skipped_operations,
             stops_at_truncate: is_undecided && !is_outbox,
@@ -204,10 +208,14 @@ fn modes(parsed: &ParsedConfig) -> Modes {
             "hex" => BinaryMode::Hex,
             _ => BinaryMode::Bytes,
         },
-        is_interval_text: parsed.string("interval.handling.mode") == "string",
+        is_interval_text: parsed.optional_string("interval.handling.mode") == Some("string"),
+        approximates_months: parsed.optional_string("interval.handling.mode") == Some("numeric"),
         is_hstore_map: parsed.string("hstore.handling.mode") == "map",
         money_scale: parsed.integer("money.fraction.digits") as i32,
-        includes_unknown: parsed.boolean("include.unknown.datatypes"),
+        includes_unknown: match parsed.value("include.unknown.datatypes") {
+            ConfigValue::Boolean(includes) => Some(*includes),
+            _ => None,
+        },
     }
 }
 

@@ -66,8 +66,10 @@ fn delete(table: &mut Table, old: &[Cell], settings: &Settings) -> Result<Event>
     if is_key_absent {
         drops::count("delete-without-key", 1);
     }
-    let has_tombstone = settings.has_tombstones && !is_key_absent;
-    Ok(Event { has_tombstone, ..table.event("d", Some(old), None)? })
+    let event = table.event("d", Some(old), None)?;
+    // As in Debezium, a table without any key has tombstones without a key.
+    let has_tombstone = settings.has_tombstones && !(table.has_key() && event.key.value.is_null());
+    Ok(Event { has_tombstone, ..event })
 }
 
 fn key_header(name: &'static str, event: &Event) -> Header {

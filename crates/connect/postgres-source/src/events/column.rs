@@ -1,5 +1,8 @@
 //! One field of a table's key or value.
 //!
+//! Debezium's schemas cannot hold some values, such as a `numeric` NaN or the months of an interval.
+//! In a record with such a value, the field is a string instead. Other records keep their schema.
+//!
 //! Invariant: no value passes a rule that hides it. A masked or hashed column of any type becomes a
 //! string. Where a rule cannot be applied, the task fails before it sends the value.
 
@@ -28,15 +31,45 @@ pub(super) struct Column {
     /// `schema.table.column`
     qualified_name: String,
     field_name: String,
-    codec: Codec,
+    usual: Form,
+    /// For the values that the usual form would change.
+    text: Form,
     /// The mask and the declared length.
     mask: Option<(Mask, usize)>,
     /// The length of `column.truncate.to.N.chars` for a column that cannot be truncated.
     length_max: Option<usize>,
+    on_failure: ConversionFailure,
+    /// Whether the configuration asks for the usual form even if a part of a value is lost.
+    accepts_loss: bool,
+    has_reported_loss: bool,
+}
+
+/// A schema for the column, with its substitutes.
+struct Form {
+    codec: Codec,
     absent: Value,
     unavailable: Option<Value>,
-    on_failure: ConversionFailure,
-    has_reported_loss: bool,
+}
+
+/// The outcome of [`Column::read`].
+pub(super) enum Read {
+    Value(Value),
+    /// The schema had to become optional first. That happens for a row older than a `NOT NULL`
+    /// constraint, and is better than an invented value.
+    NewSchema,
+    NeedsText,
+}
+
+impl Form {
+    fn new(codec: Codec, settings: &Settings) -> Self {
+        let unavailable = codec.unavailable_value(&settings.placeholder);
+        Self { absent: codec.absent_value(), unavailable, codec }
+    }
+
+    fn change(&mut self, change: impl FnOnce(Codec) -> Codec) {
+        self.codec = change(self.codec.clone());
+        self.absent = self.codec.absent_value();
+    }
 }
 
 impl ColumnDefinition {
@@ -111,10 +144,10 @@ impl Column {
             return Ok(None);
         };
         if let Some(default) = definition.default.as_ref().filter(|_| definition.is_required) {
-            column.codec = column.codec.with_any_default(default);
+            column.usual.change(|codec| codec.with_any_default(default));
         }
         if let Some(mask @ Mask::Truncate(length)) = mask {
-            let schema = &column.codec.schema;
+            let schema = &column.usual.codec.schema;
             let is_decimal = schema.name.as_deref() == Some(Schema::DECIMAL);
             if matches!(schema.kind, Type::String | Type::Bytes) && !is_decimal {
                 column.set_mask(mask, usize::MAX);
@@ -125,9 +158,8 @@ impl Column {
         if settings.propagated_columns.matches(&name)?
             || settings.propagated_types.matches(&format!("{table}.{}", definition.type_name()))?
         {
-            column.codec = column.codec.map_schema(|schema| definition.annotate(schema));
+            column.change_forms(|codec| codec.map_schema(|schema| definition.annotate(schema)));
         }
-        column.absent = column.codec.absent_value();
         Ok(Some(column))
     }
 
@@ -144,7 +176,7 @@ impl Column {
         let column = Self::new(table, index, definition, settings);
         let Some(mask @ (Mask::Replace(_) | Mask::Hash { .. })) = mask else { return column };
         let (mut column, length) =
-            match column.filter(|it| it.codec.schema.kind == Type::String && !is_in_key) {
+            match column.filter(|it| it.usual.codec.schema.kind == Type::String && !is_in_key) {
                 Some(column) => (column, definition.source.length_and_scale().0 as usize),
                 None => {
                     let source = SourceType::new("text", -1);
@@ -164,7 +196,15 @@ impl Column {
         settings: &Settings,
     ) -> Option<Self> {
         let ColumnDefinition { name, source, is_required, default } = definition;
-        let codec = Codec::new(source, &settings.modes)?;
+        let modes = &settings.modes;
+        let text = Codec::text(source);
+        let (codec, is_required) = match Codec::new(source, modes) {
+            Some(codec) => (codec, *is_required),
+            // Debezium omits the column, and a registry accepts a new field only if it is optional.
+            None if modes.includes_unknown.is_none() => (text.clone(), false),
+            None => return None,
+        };
+        let text = text.map_schema(|schema| SchemaBuilder { is_optional: !is_required, ..schema });
         let default = default.as_ref().and_then(|it| codec.default_value(source, it));
         let codec = codec.map_schema(|schema| SchemaBuilder {
             is_optional: !is_required,
@@ -176,23 +216,31 @@ impl Column {
             field_name: settings.naming.field(name),
             mask: None,
             length_max: None,
-            absent: codec.absent_value(),
-            unavailable: codec.unavailable_value(&settings.placeholder),
+            usual: Form::new(codec, settings),
+            text: Form::new(text, settings),
             on_failure: settings.conversion_failure,
+            accepts_loss: modes.approximates_months && source.base_name == "interval"
+                || matches!(
+                    settings.conversion_failure,
+                    ConversionFailure::Warn | ConversionFailure::Skip
+                ),
             has_reported_loss: false,
-            codec,
         })
     }
 
     fn set_mask(&mut self, mask: &Mask, length: usize) {
-        self.codec = self.codec.clone().map_schema(|schema| mask.annotate(schema));
+        self.change_forms(|codec| codec.map_schema(|schema| mask.annotate(schema)));
         self.mask = Some((mask.clone(), length));
     }
 
-    /// The column's value, or `None` if its schema had to become optional first. That happens for a
-    /// row older than a `NOT NULL` constraint, and is better than an invented value.
-    pub(super) fn read(&mut self, row: &[Cell]) -> Result<Option<Value>> {
-        let converted = match (row.get(self.index), &self.unavailable) {
+    fn change_forms(&mut self, change: impl Fn(Codec) -> Codec) {
+        self.usual.change(&change);
+        self.text.change(&change);
+    }
+
+    pub(super) fn read(&mut self, row: &[Cell], is_text: bool) -> Result<Read> {
+        let Form { codec, absent, unavailable } = if is_text { &self.text } else { &self.usual };
+        let converted = match (row.get(self.index), unavailable) {
             (Some(Cell::Text(text)), _) => {
                 if let Some(length) = self.length_max.filter(|it| text.chars().nth(*it).is_some()) {
                     return Err(Error::config(format!(
@@ -202,19 +250,22 @@ impl Column {
                         self.qualified_name
                     )));
                 }
-                if let Some(loss) = self.codec.loss(text) {
+                if let Some(loss) = codec.loss(text) {
+                    if !self.accepts_loss {
+                        return Ok(Read::NeedsText);
+                    }
                     drops::count("inexact-value", 1);
                     if !std::mem::replace(&mut self.has_reported_loss, true) {
                         warn!("column {} has values whose {loss} not sent", self.qualified_name);
                     }
                 }
-                self.codec.parse(text)
+                codec.parse(text)
             }
             (Some(Cell::Null), _) => Some(Value::Null),
-            (Some(Cell::Absent), _) => Some(self.codec.substitute(&self.absent)),
+            (Some(Cell::Absent), _) => Some(codec.substitute(absent)),
             // Not masked, so that consumers recognize it.
             (Some(Cell::Unchanged), Some(placeholder)) => {
-                return Ok(Some(self.codec.substitute(placeholder)));
+                return Ok(Read::Value(codec.substitute(placeholder)));
             }
             (Some(Cell::Unchanged), None) => {
                 return Err(Error::config(format!(
@@ -227,17 +278,22 @@ impl Column {
                 return Err(Error::failed(format!("a row lacks column {}", self.qualified_name)));
             }
         };
-        let mut value = converted.map_or_else(|| self.handle_failure(), Ok)?;
+        let mut value = match converted {
+            Some(value) => value,
+            None if self.on_failure == ConversionFailure::Text && !is_text => {
+                return Ok(Read::NeedsText);
+            }
+            None => self.handle_failure()?,
+        };
         if let Some((mask, length)) = &self.mask {
             value = mask.apply(value, *length);
         }
-        if self.codec.accepts(&value) {
-            return Ok(Some(value));
+        if self.form(is_text).codec.accepts(&value) {
+            return Ok(Read::Value(value));
         }
         warn!("column {} contains null, so its schema becomes optional", self.qualified_name);
-        self.codec = self.codec.clone().nullable();
-        self.absent = Value::Null;
-        Ok(None)
+        self.change_forms(Codec::nullable);
+        Ok(Read::NewSchema)
     }
 
     fn handle_failure(&mut self) -> Result<Value> {
@@ -247,7 +303,7 @@ impl Column {
                 array (event.converting.failure.handling.mode)",
                 self.qualified_name
             );
-            if self.on_failure == ConversionFailure::Fail {
+            if self.on_failure != ConversionFailure::Warn {
                 return Err(Error::failed(message));
             }
             warn!("{message}: such values are sent as null");
@@ -257,7 +313,11 @@ impl Column {
         Ok(Value::Null)
     }
 
-    pub(super) fn field(&self) -> Field {
-        Field::new(self.field_name.as_str(), self.codec.schema.clone())
+    pub(super) fn field(&self, is_text: bool) -> Field {
+        Field::new(self.field_name.as_str(), self.form(is_text).codec.schema.clone())
+    }
+
+    const fn form(&self, is_text: bool) -> &Form {
+        if is_text { &self.text } else { &self.usual }
     }
 }

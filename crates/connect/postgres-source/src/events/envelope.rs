@@ -5,7 +5,7 @@ use std::sync::Arc;
 use connect_api::data::{Schema, SchemaAndValue, Text, Type, Value};
 use connect_api::{Bytes, Header, Record};
 
-use super::table::{Event, Table};
+use super::table::{Event, SCHEMAS_MAX, Table};
 use super::transaction;
 use crate::config::Settings;
 use crate::position::Lsn;
@@ -103,7 +103,16 @@ impl Envelopes {
         transaction: Value,
         records: &mut Vec<Record>,
     ) {
-        let schema = table.envelope.take().unwrap_or_else(|| self.envelope_schema(table));
+        let row = table.row_schema(&event);
+        let index = match table.envelopes.iter().position(|it| it.0 == *row) {
+            Some(index) => index,
+            None => {
+                let schemas = (row.clone(), self.envelope_schema(table, row));
+                table.envelopes.truncate(SCHEMAS_MAX - 1);
+                table.envelopes.push(schemas);
+                table.envelopes.len() - 1
+            }
+        };
         let values = vec![
             event.before,
             event.after,
@@ -121,9 +130,8 @@ impl Envelopes {
             ..Record::new(table.topic.clone(), SchemaAndValue::NULL)
         };
         let tombstone = event.has_tombstone.then(|| keyed.clone());
-        records.push(Record { value: record_part(&schema, values), ..keyed });
+        records.push(Record { value: record_part(&table.envelopes[index].1, values), ..keyed });
         records.extend(tombstone);
-        table.envelope = Some(schema);
     }
 
     pub(super) fn message(
@@ -184,10 +192,10 @@ impl Envelopes {
         structure(&self.source, values)
     }
 
-    fn envelope_schema(&self, table: &Table) -> Schema {
+    fn envelope_schema(&self, table: &Table, row: &Schema) -> Schema {
         let kind = fields([
-            ("before", table.row_schema().clone()),
-            ("after", table.row_schema().clone()),
+            ("before", row.clone()),
+            ("after", row.clone()),
             ("source", self.source.clone()),
             ("transaction", self.transaction.clone()),
             string("op"),

@@ -7,10 +7,13 @@ use std::sync::Arc;
 use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type, Value};
 use connect_api::{Error, Header, Result};
 
-use super::column::{Column, ColumnDefinition};
+use super::column::{Column, ColumnDefinition, Read};
 use crate::config::{ColumnName, Mask, MatchResult, Settings, TableName};
 use crate::schemas::structure;
 use crate::wire::Cell;
+
+/// Limits the cached schemas of a table whose rows need text in ever other columns.
+pub(super) const SCHEMAS_MAX: usize = 32;
 
 #[derive(Debug, Clone)]
 pub(crate) struct TableDefinition {
@@ -38,8 +41,10 @@ pub(crate) struct Table {
     key: Projection,
     value: Projection,
     pub(super) envelope_name: String,
-    /// Cached until the schema of the rows changes.
-    pub(super) envelope: Option<Schema>,
+    /// The schemas of rows, each with that of its envelope.
+    pub(super) envelopes: Vec<(Schema, Schema)>,
+    /// Whether the key is a unique index, which any number of rows can leave null.
+    has_unique_key: bool,
     pub(super) has_reported_absent_key: bool,
     pub(super) identity_advice: &'static str,
 }
@@ -58,6 +63,8 @@ pub(crate) struct Event {
 struct Projection {
     columns: Vec<Column>,
     schema: Schema,
+    /// The schemas in which the columns at these positions are text.
+    variants: Vec<(Vec<usize>, Schema)>,
 }
 
 impl TableDefinition {
@@ -152,7 +159,8 @@ impl Table {
             key: Projection::new(key.collect::<Result<_>>()?, schema("Key"), name)?,
             value: Projection::new(value, schema("Value").optional(), name)?,
             envelope_name: schema_name("Envelope"),
-            envelope: None,
+            envelopes: Vec::new(),
+            has_unique_key: key_indexes == definition.key,
             has_reported_absent_key: false,
             identity_advice: definition.identity_advice(),
             topic: topic.into(),
@@ -167,35 +175,32 @@ impl Table {
         new: Option<&[Cell]>,
     ) -> Result<Event> {
         let key = self.key(new.or(old))?;
-        loop {
-            if let (Some(before), Some(after)) = (self.value.read(old)?, self.value.read(new)?) {
-                return Ok(Event {
-                    operation,
-                    key,
-                    before,
-                    after,
-                    header: None,
-                    has_tombstone: false,
-                });
-            }
-            self.envelope = None;
-        }
+        let [before, after] = self.value.read([old, new])?;
+        Ok(Event { operation, key, before, after, header: None, has_tombstone: false })
     }
 
     fn key(&mut self, row: Option<&[Cell]>) -> Result<SchemaAndValue> {
-        if self.key.columns.is_empty() || row.is_none_or(|row| self.is_key_absent(row)) {
+        let has_null = |row: &[Cell]| {
+            self.key.columns.iter().any(|column| row.get(column.index) == Some(&Cell::Null))
+        };
+        if self.key.columns.is_empty()
+            || row.is_none_or(|row| self.is_key_absent(row) || self.has_unique_key && has_null(row))
+        {
             return Ok(SchemaAndValue::NULL);
         }
-        loop {
-            if let Some(key) = self.key.read(row)? {
-                return Ok(SchemaAndValue::new(self.key.schema.clone(), key));
-            }
-        }
+        Ok(match self.key.read([row])? {
+            [Value::Struct(key)] => SchemaAndValue::new(key.schema().clone(), Value::Struct(key)),
+            _ => SchemaAndValue::NULL,
+        })
     }
 
     /// Whether the replica identity lacks a column of the key.
     pub(super) fn is_key_absent(&self, row: &[Cell]) -> bool {
         self.key.columns.iter().any(|column| row.get(column.index) == Some(&Cell::Absent))
+    }
+
+    pub(super) const fn has_key(&self) -> bool {
+        !self.key.columns.is_empty()
     }
 
     pub(super) fn is_key_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
@@ -206,14 +211,18 @@ impl Table {
         self.value.is_changed(old, new)
     }
 
-    pub(super) const fn row_schema(&self) -> &Schema {
-        &self.value.schema
+    /// The schema of an event's rows.
+    pub(super) fn row_schema<'a>(&'a self, event: &'a Event) -> &'a Schema {
+        match (&event.after, &event.before) {
+            (Value::Struct(row), _) | (_, Value::Struct(row)) => row.schema(),
+            _ => &self.value.schema,
+        }
     }
 }
 
 impl Projection {
     fn new(columns: Vec<Column>, schema: SchemaBuilder, table: &TableName) -> Result<Self> {
-        let schema = with_fields(schema, &columns);
+        let schema = with_fields(schema, &columns, &[]);
         let mut names = HashSet::new();
         if let Some(field) = schema.fields().iter().find(|field| !names.insert(field.name.as_str()))
         {
@@ -223,21 +232,58 @@ impl Projection {
                 field.name
             )));
         }
-        Ok(Self { columns, schema })
+        Ok(Self { columns, schema, variants: Vec::new() })
     }
 
-    /// `None` if the schema had to change for this row, which happens once per column at most.
-    fn read(&mut self, row: Option<&[Cell]>) -> Result<Option<Value>> {
-        let Some(row) = row else { return Ok(Some(Value::Null)) };
-        let mut values = Vec::with_capacity(self.columns.len());
-        for column in &mut self.columns {
-            values.extend(column.read(row)?);
+    /// The structs of some rows, which share a schema.
+    fn read<const COUNT: usize>(
+        &mut self,
+        rows: [Option<&[Cell]>; COUNT],
+    ) -> Result<[Value; COUNT]> {
+        let mut texts = Vec::new();
+        // Each column causes at most two more attempts.
+        'attempt: loop {
+            let mut structs = [const { None }; COUNT];
+            for (row, values) in rows.iter().zip(&mut structs) {
+                let Some(row) = row else { continue };
+                *values = self.values(row, &mut texts)?;
+                if values.is_none() {
+                    continue 'attempt;
+                }
+            }
+            let schema = self.schema_with(texts);
+            return Ok(structs.map(|it| it.map_or(Value::Null, |values| structure(schema, values))));
         }
-        if values.len() < self.columns.len() {
-            self.schema = with_fields(self.schema.to_builder(), &self.columns);
-            return Ok(None);
+    }
+
+    /// `None` if the row needs another schema. `texts` has the positions of the text columns.
+    fn values(&mut self, row: &[Cell], texts: &mut Vec<usize>) -> Result<Option<Vec<Value>>> {
+        let (mut values, mut is_changed) = (Vec::with_capacity(self.columns.len()), false);
+        for (position, column) in self.columns.iter_mut().enumerate() {
+            match column.read(row, texts.contains(&position))? {
+                Read::Value(value) => values.push(value),
+                Read::NewSchema => is_changed = true,
+                Read::NeedsText => texts.push(position),
+            }
         }
-        Ok(Some(structure(&self.schema, values)))
+        if is_changed {
+            self.schema = with_fields(self.schema.to_builder(), &self.columns, &[]);
+            self.variants.clear();
+        }
+        Ok((values.len() == self.columns.len()).then_some(values))
+    }
+
+    fn schema_with(&mut self, texts: Vec<usize>) -> &Schema {
+        if texts.is_empty() {
+            return &self.schema;
+        }
+        let index = self.variants.iter().position(|it| it.0 == texts).unwrap_or_else(|| {
+            let schema = with_fields(self.schema.to_builder(), &self.columns, &texts);
+            self.variants.truncate(SCHEMAS_MAX - 1);
+            self.variants.push((texts, schema));
+            self.variants.len() - 1
+        });
+        &self.variants[index].1
     }
 
     fn is_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
@@ -245,7 +291,8 @@ impl Projection {
     }
 }
 
-fn with_fields(schema: SchemaBuilder, columns: &[Column]) -> Schema {
-    let kind = Type::Struct(columns.iter().map(Column::field).collect());
+fn with_fields(schema: SchemaBuilder, columns: &[Column], texts: &[usize]) -> Schema {
+    let field = |(position, column): (usize, &Column)| column.field(texts.contains(&position));
+    let kind = Type::Struct(columns.iter().enumerate().map(field).collect());
     SchemaBuilder { kind, ..schema }.build()
 }

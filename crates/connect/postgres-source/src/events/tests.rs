@@ -172,6 +172,24 @@ fn an_inconvertible_value_can_fail_the_task() {
 }
 
 #[test]
+fn only_a_record_with_an_inconvertible_value_has_it_as_text() {
+    let mut decoder = decoder("", Position::default());
+    let [usual, unusual] = [cell(1), Cell::Text("NaN".into())].map(|it| vec![cell(1), it]);
+    for change in [
+        Change::Insert(usual.clone()),
+        Change::Update { old: Some(usual.clone()), new: unusual },
+        Change::Insert(usual),
+    ] {
+        decoder.decode(Lsn(1), Message::Change { table_id: CAPTURED, change }).unwrap();
+    }
+    let [first, update, last] = [0, 1, 2].map(|index| &decoder.records[index].value);
+    update.schema.as_ref().unwrap().validate(&update.value).unwrap();
+    let values = ["before", "after"].map(|it| update.value.get(it).unwrap().get("n").unwrap());
+    assert_eq!(values, [&Value::from("1"), &Value::from("NaN")]);
+    assert_eq!(first, last);
+}
+
+#[test]
 fn an_unchanged_value_without_a_placeholder_is_never_null() {
     let change = Change::Update { old: None, new: vec![cell(1), Cell::Unchanged] };
     assert!(records("", change).unwrap_err().message.contains("public.t.n"));

@@ -21,6 +21,9 @@ use crate::wire::{Connection, DatabaseResult};
 const VISIBILITY_BACKOFF: Duration = Duration::from_millis(20);
 const VISIBILITY_ATTEMPTS: usize = 250;
 const TYPE_DEPTH_MAX: usize = 100;
+/// The types of extensions that have a mapping. An extension can be installed in any schema.
+const EXTENSION_TYPES: [&str; 7] =
+    ["citext", "geography", "geometry", "halfvec", "hstore", "ltree", "vector"];
 
 /// The [`Ancestor`]s of the table `$ID`, nearest first.
 const ANCESTORS: &str = "WITH RECURSIVE up(id, depth) AS (SELECT '$ID'::oid, 0 UNION
@@ -95,7 +98,8 @@ struct Attribute {
     /// Whether PostgreSQL would reject the table's updates under `REPLICA IDENTITY FULL`.
     prevents_full_identity: bool,
     expression: Option<String>,
-    /// The place in the primary key or, without one, in the first unique index.
+    /// The place in the primary key or, without one, in the first unique index, preferably of
+    /// columns that are never null.
     key_index: Option<usize>,
     is_in_deferrable_key: bool,
 }
@@ -121,7 +125,10 @@ struct Successor {
 #[derive(Deserialize)]
 struct CatalogType {
     id: u32,
+    schema: String,
     name: String,
+    /// Whether it has its own text form, unlike a composite type or a range.
+    is_base: bool,
     is_domain: bool,
     /// The base type of a domain, or the element type of an array, or 0.
     inner_id: u32,
@@ -425,7 +432,10 @@ fn attributes_query(table_id: u32, publication: Option<&str>) -> String {
             FROM pg_index JOIN pg_class i ON i.oid = indexrelid
             WHERE indrelid = '{table_id}' AND indisunique AND indisvalid
                 AND indpred IS NULL AND indexprs IS NULL
-            ORDER BY indisprimary DESC, indisreplident DESC, relname LIMIT 1
+            ORDER BY indisprimary DESC, indisreplident DESC, EXISTS (
+                SELECT FROM pg_attribute k WHERE k.attrelid = indrelid AND NOT k.attnotnull
+                    AND k.attnum = ANY ((indkey::int2[])[0:indnkeyatts - 1])
+            ), relname LIMIT 1
         ) key ON true
         WHERE attrelid = '{table_id}' AND attnum > 0 AND NOT attisdropped ORDER BY attnum"
     )
@@ -437,7 +447,8 @@ fn types_query(type_ids: &str) -> String {
     format!(
         "WITH RECURSIVE used(id) AS (
             {type_ids} UNION SELECT {inner} FROM used JOIN pg_type ON oid = id)
-        SELECT id::int8, typname AS name, typtype = 'd' AS is_domain, ({inner})::int8 AS inner_id,
+        SELECT id::int8, typnamespace::regnamespace AS schema, typname AS name,
+            typtype = 'b' AS is_base, typtype = 'd' AS is_domain, ({inner})::int8 AS inner_id,
             CASE id WHEN 'money'::regtype THEN scale(0::money::numeric) ELSE typtypmod END
                 AS modifier,
             CASE typtype WHEN 'e' THEN ARRAY(
@@ -498,6 +509,13 @@ fn resolve(types: &[CatalogType], id: u32, modifier: i32, depth: usize) -> Sourc
     if found.is_domain {
         return SourceType { name: found.name.clone(), ..inner() };
     }
-    let element = (found.inner_id != 0).then(|| inner().into());
-    SourceType { labels: found.labels.clone(), element, ..SourceType::new(&found.name, modifier) }
+    let element: Option<Box<_>> = (found.inner_id != 0).then(|| inner().into());
+    let CatalogType { schema, name, .. } = found;
+    // An application's own `money` or `vector` must not be parsed as the well-known type.
+    let is_known = schema == "pg_catalog" || found.is_base && EXTENSION_TYPES.contains(&&**name);
+    let is_plain = is_known || element.is_some() || found.labels.is_some();
+    let name = if is_plain { name.clone() } else { format!("{schema}.{name}") };
+    let mut source = SourceType::new(&name, modifier);
+    source.name.clone_from(&found.name);
+    SourceType { labels: found.labels.clone(), element, ..source }
 }

@@ -18,9 +18,11 @@ pub(crate) struct Modes {
     pub(crate) time: TimeMode,
     pub(crate) binary: BinaryMode,
     pub(crate) is_interval_text: bool,
+    pub(crate) approximates_months: bool,
     pub(crate) is_hstore_map: bool,
     pub(crate) money_scale: i32,
-    pub(crate) includes_unknown: bool,
+    /// Whether other types are sent as bytes or omitted. If `None`, they are sent as strings.
+    pub(crate) includes_unknown: Option<bool>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -43,7 +45,8 @@ pub(super) enum Parser {
     /// A boolean, number or string, as the schema says.
     Primitive,
     Bits {
-        has_fixed_length: bool,
+        /// The declared length, to which a consumer pads a value.
+        length: Option<usize>,
     },
     Bytea(BinaryMode),
     /// The bytes of the text form.
@@ -71,7 +74,16 @@ impl BinaryMode {
 }
 
 impl Codec {
-    /// A codec with a required schema, or `None` if columns of the type are omitted.
+    /// A codec with a required schema that holds every value of a type exactly, as a string.
+    pub(crate) fn text(source: &SourceType) -> Self {
+        let temporal = Temporal::Interval { is_text: true };
+        if source.base_name == "interval" {
+            return Self { parser: Parser::Temporal(temporal), schema: temporal.schema().build() };
+        }
+        Self { parser: Parser::Primitive, schema: Schema::required(Type::String) }
+    }
+
+    /// A codec with a required schema, or `None` if Debezium omits columns of the type.
     pub(crate) fn new(source: &SourceType, modes: &Modes) -> Option<Self> {
         let Some(element) = &source.element else {
             return Self::scalar(source, modes).or_else(|| Self::unknown(modes));
@@ -93,7 +105,7 @@ impl Codec {
 
     fn unknown(modes: &Modes) -> Option<Self> {
         let schema = Schema::required(modes.binary.kind());
-        modes.includes_unknown.then_some(Self { parser: Parser::Unknown(modes.binary), schema })
+        modes.includes_unknown?.then_some(Self { parser: Parser::Unknown(modes.binary), schema })
     }
 
     fn scalar(source: &SourceType, modes: &Modes) -> Option<Self> {
@@ -117,7 +129,7 @@ impl Codec {
             "bit" | "varbit" => {
                 let schema = semantic("data.Bits", Type::Bytes);
                 (
-                    Parser::Bits { has_fixed_length: source.base_name == "bit" },
+                    Parser::Bits { length: (source.modifier >= 0).then_some(length as usize) },
                     schema.parameter("length", length.to_string()),
                 )
             }
@@ -185,11 +197,17 @@ impl Codec {
     /// The part of a value that Debezium's format has no place for.
     pub(crate) fn loss(&self, text: &str) -> Option<&'static str> {
         match &self.parser {
-            Parser::Bits { has_fixed_length: false } => Some("length is"),
+            Parser::Bits { length } => {
+                let restored = length.unwrap_or_else(|| text.trim_start_matches('0').len());
+                (text.len() != restored).then_some("length is")
+            }
+            Parser::Primitive if text.is_empty() && self.schema.kind == Type::Boolean => {
+                Some("length is")
+            }
             Parser::Temporal(Temporal::ZonedTime) if !text.ends_with("+00") => Some("time zone is"),
             Parser::Temporal(Temporal::Interval { is_text: false }) => {
                 let date = text.split('T').next().unwrap_or_default();
-                date.contains(['Y', 'M']).then_some("months are")
+                (date.contains(['Y', 'M']) || text.ends_with("infinity")).then_some("months are")
             }
             Parser::Array(_) if text.starts_with('[') && text.ends_with('}') => Some("bounds are"),
             Parser::Array(items)

@@ -8,7 +8,7 @@ const NUMERIC_DIGITS_MAX: i32 = 131_089;
 pub(crate) struct SourceType {
     /// The declared name, such as `int4`, `_text` or the name of a domain.
     pub(crate) name: String,
-    /// The name after domains are resolved.
+    /// The name after domains are resolved. A type without a mapping may have its schema too.
     pub(crate) base_name: String,
     /// `atttypmod`, or -1. For `money`, the number of fraction digits of the server's currency.
     pub(crate) modifier: i32,
