@@ -29,12 +29,7 @@ pub(super) fn events(
             table.event("t", None, None)?
         }
         Change::Update { old: None, new } => table.event("u", None, Some(&new))?,
-        Change::Update { old: Some(old), mut new } => {
-            for (old, new) in old.iter().zip(&mut new) {
-                if matches!((old, &*new), (Cell::Text(_), Cell::Unchanged)) {
-                    new.clone_from(old);
-                }
-            }
+        Change::Update { old: Some(old), new } => {
             if table.is_key_changed(&old, &new) {
                 let mut delete = delete(table, &old, settings)?;
                 let mut create = table.event("c", None, Some(&new))?;

@@ -317,6 +317,10 @@ impl Column {
         Field::new(self.field_name.as_str(), self.form(is_text).codec.schema.clone())
     }
 
+    pub(super) fn shows_placeholder(&self) -> bool {
+        self.usual.codec.shows_placeholder()
+    }
+
     const fn form(&self, is_text: bool) -> &Form {
         if is_text { &self.text } else { &self.usual }
     }

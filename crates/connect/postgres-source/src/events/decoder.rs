@@ -188,6 +188,25 @@ impl Decoder {
         Ok(())
     }
 
+    /// As [`Self::add_row`], for a table of the stream.
+    pub(crate) fn add_streamed_row(&mut self, table_id: u32, row: &[Cell]) -> Result<()> {
+        let Some(mut table) = self.tables.remove(&table_id).flatten() else { return Ok(()) };
+        let added = self.add_row(&mut table, row);
+        self.tables.insert(table_id, Some(table));
+        added
+    }
+
+    /// Whether a placeholder in this update would be lost on a consumer.
+    pub(crate) fn needs_unchanged_values(&self, table_id: u32, change: &Change) -> bool {
+        let Change::Update { old, new } = change else { return false };
+        new.contains(&Cell::Unchanged)
+            && self
+                .tables
+                .get(&table_id)
+                .and_then(Option::as_ref)
+                .is_some_and(|table| table.needs_unchanged_values(old.as_deref(), new))
+    }
+
     /// The `schema.table` of a captured table.
     pub(crate) fn table_name(&self, table_id: u32) -> Option<&str> {
         Some(&self.tables.get(&table_id)?.as_ref()?.qualified_name)

@@ -23,6 +23,7 @@ pub(crate) struct TableDefinition {
     pub(crate) fields: Vec<usize>,
     /// Indexes into `columns`.
     pub(crate) key: Vec<usize>,
+    pub(crate) has_deferrable_key: bool,
     /// The tables that share rows with this one, so that their rules for columns apply too. The
     /// ancestors come first.
     pub(crate) relatives: Vec<TableName>,
@@ -205,6 +206,15 @@ impl Table {
 
     pub(super) fn is_key_changed(&self, old: &[Cell], new: &[Cell]) -> bool {
         !self.is_key_absent(old) && self.key.is_changed(old, new)
+    }
+
+    /// Whether a consumer could not complete this update from a placeholder.
+    pub(super) fn needs_unchanged_values(&self, old: Option<&[Cell]>, new: &[Cell]) -> bool {
+        let is_moved = old.is_some_and(|old| self.is_key_changed(old, new));
+        self.value.columns.iter().any(|column| {
+            new.get(column.index) == Some(&Cell::Unchanged)
+                && (is_moved || !column.shows_placeholder())
+        })
     }
 
     pub(super) fn is_value_changed(&self, old: &[Cell], new: &[Cell]) -> bool {

@@ -39,6 +39,7 @@ fn definition(name: &str) -> TableDefinition {
         columns: vec![column("id"), column("n")],
         fields: vec![0, 1],
         key: vec![0],
+        has_deferrable_key: false,
         relatives: vec![table("root")],
         ancestor_count: 1,
         allows_full_identity: true,

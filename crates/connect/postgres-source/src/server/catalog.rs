@@ -289,13 +289,6 @@ pub(crate) async fn streamed(
 /// Warns of the columns that the changes lack, and removes a key that is incomplete without them.
 fn report_omissions(definition: &mut TableDefinition, attributes: &[Attribute]) {
     let table = &definition.name;
-    if let Some(Attribute { name, .. }) = attributes.iter().find(|it| it.is_in_deferrable_key) {
-        connect_api::drops::count("deferrable-key", 1);
-        tracing::warn!(
-            "the key column {table}.{name} is deferrable: if rows exchange their keys, a keyed \
-            sink loses rows; set message.key.columns to columns that are always unique"
-        );
-    }
     for Attribute { name, is_generated, is_unpublished, key_index, .. } in attributes {
         if definition.columns.iter().any(|column| column.name == *name) {
             continue;
@@ -477,6 +470,7 @@ fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) 
         columns: relation.columns.iter().map(define).collect(),
         fields: (0..relation.columns.len()).collect(),
         key: key(relation, attributes),
+        has_deferrable_key: attributes.iter().any(|it| it.is_in_deferrable_key),
         relatives: Vec::new(),
         ancestor_count: 0,
         allows_full_identity: !attributes.iter().any(|it| it.prevents_full_identity),

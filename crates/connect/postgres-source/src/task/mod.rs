@@ -8,6 +8,7 @@
 //!   are lost.
 
 mod catalog_watch;
+mod lookups;
 mod monitor;
 mod plan;
 mod snapshot;

@@ -12,6 +12,7 @@ use connect_api::{Error, Header, Record, Result, drops};
 use tokio::time::{Instant, timeout_at};
 
 use super::catalog_watch::CatalogWatch;
+use super::lookups::{Lookup, WrittenKeys};
 use crate::clock;
 use crate::config::{Patterns, Settings, Signal};
 use crate::events::{Decoder, Envelopes, TableDefinition};
@@ -19,7 +20,7 @@ use crate::incremental::Snapshots;
 use crate::position::{Lsn, Position};
 use crate::server::known_columns::KnownColumns;
 use crate::server::trail::Trail;
-use crate::server::{catalog, failure, selection};
+use crate::server::{catalog, failure, publication, selection};
 use crate::wire::pgoutput::{Change, Message, Relation};
 use crate::wire::{self, Cell, Connection, DatabaseResult, Purpose, Received, ReplicationStream};
 
@@ -38,6 +39,10 @@ pub(super) struct Streaming {
     catalog_watch: CatalogWatch,
     /// For each partition or child that is sent under an ancestor, the id of that ancestor.
     owners: HashMap<u32, u32>,
+    lookups: HashMap<u32, Arc<Lookup>>,
+    /// The tables with a deferrable key, each with the publication's row filter.
+    deferrable: HashMap<u32, Option<String>>,
+    written_keys: WrittenKeys,
     /// The transaction of the last lookup, whose other tables need not wait until it is visible.
     visible_xid: Option<u32>,
     /// Between two tables of a snapshot, pending messages are decoded first, up to this time.
@@ -74,6 +79,9 @@ impl Streaming {
             queries: None,
             catalog_watch: CatalogWatch::new(),
             owners: HashMap::new(),
+            lookups: HashMap::new(),
+            deferrable: HashMap::new(),
+            written_keys: WrittenKeys::default(),
             visible_xid: None,
             catch_up_until: None,
             next_heartbeat,
@@ -201,11 +209,48 @@ impl Streaming {
                             }
                         }
                     }
+                    Message::Change { table_id, change }
+                        if self.deferrable.contains_key(&table_id)
+                            || self.decoder.needs_unchanged_values(table_id, &change) =>
+                    {
+                        Box::pin(self.decode_with_lookups(lsn, table_id, change, snapshots))
+                            .await?;
+                        if Instant::now() >= deadline {
+                            break;
+                        }
+                    }
                     message => self.decode(lsn, message, snapshots)?,
                 },
             }
             if !self.decoder.is_in_transaction() {
                 snapshots.on_progress(&mut self.decoder)?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn decode_with_lookups(
+        &mut self,
+        lsn: Lsn,
+        table_id: u32,
+        mut change: Change,
+        snapshots: &mut Snapshots,
+    ) -> Result<()> {
+        let (lookup, xid) = (Arc::clone(&self.lookups[&table_id]), self.decoder.xid());
+        if self.decoder.needs_unchanged_values(table_id, &change)
+            && let Change::Update { new, .. } = &mut change
+        {
+            let connection = self.queries_after_commit().await.map_err(failure)?;
+            lookup.complete(connection, new, xid).await.map_err(failure)?;
+        }
+        let (left, first) = (self.written_keys.note(&lookup, &change), self.decoder.records.len());
+        self.decode(lsn, Message::Change { table_id, change }, snapshots)?;
+        // A change without records was sent before a restart, together with the row that follows it.
+        if let Some(old) = left.filter(|_| self.decoder.records.len() > first) {
+            let filter = self.deferrable.get(&table_id).cloned().flatten();
+            let connection = self.queries_after_commit().await.map_err(failure)?;
+            for row in lookup.holders(connection, &old, filter.as_deref()).await.map_err(failure)? {
+                self.decoder.add_streamed_row(table_id, &row)?;
             }
         }
         Ok(())
@@ -237,6 +282,7 @@ impl Streaming {
     fn inspect(&mut self, message: &Message, snapshots: &mut Snapshots) -> Result<()> {
         match message {
             Message::Begin { xid, .. } => snapshots.before_transaction(*xid, &mut self.decoder)?,
+            Message::Commit { .. } if !self.deferrable.is_empty() => self.written_keys.clear(),
             Message::Change { table_id, change: Change::Insert(row) }
                 if Some(*table_id) == self.signal_table_id =>
             {
@@ -266,9 +312,20 @@ impl Streaming {
             failure(error.context(format_args!("look up table {}", relation.name)))
         })?;
         self.owners.remove(&relation.id);
+        self.deferrable.remove(&relation.id);
         if let Some((definition, owner_id)) = &found {
             self.owners.extend(owner_id.map(|id| (relation.id, id)));
             report_unidentified_key(relation, definition, &self.envelopes)?;
+            let settings = Arc::clone(&self.envelopes.settings);
+            let lookup = Lookup::new(relation, definition, &settings)?;
+            if lookup.has_deferrable_key() {
+                let connection = self.queries().await.map_err(failure)?;
+                let filters =
+                    publication::row_filters(connection, &settings.replication.publication);
+                let filter = filters.await.map_err(failure)?.remove(&relation.id).flatten();
+                self.deferrable.insert(relation.id, filter);
+            }
+            self.lookups.insert(relation.id, lookup.into());
         }
         self.decoder.define(relation.id, found.as_ref().map(|(definition, _)| definition))
     }
@@ -337,6 +394,21 @@ impl Streaming {
         }
         self.decoder.records.push(self.envelopes.heartbeat(clock::now_ns()));
         self.next_heartbeat = Some(Instant::now() + interval);
+    }
+
+    /// The connection for queries, once it sees the open transaction of the stream. Within a
+    /// transaction, the connection is not checked again, which would double the round trips.
+    async fn queries_after_commit(&mut self) -> DatabaseResult<&mut Connection> {
+        let xid = self.decoder.xid();
+        let is_new = self.visible_xid.replace(xid) != Some(xid);
+        if let Some(mut connection) = self.queries.take()
+            && (!is_new || catalog::wait_until_visible(&mut connection, xid).await.is_ok())
+        {
+            return Ok(self.queries.insert(connection));
+        }
+        let connection = self.queries().await?;
+        catalog::wait_until_visible(connection, xid).await?;
+        Ok(connection)
     }
 
     async fn queries(&mut self) -> DatabaseResult<&mut Connection> {

@@ -90,6 +90,18 @@ impl Codec {
         })
     }
 
+    /// Whether the placeholder is text or bytes in this type, and not a value that looks real.
+    pub(crate) fn shows_placeholder(&self) -> bool {
+        match &self.parser {
+            Parser::Array(items) => items.shows_placeholder(),
+            Parser::Hstore | Parser::Bytea(_) | Parser::Unknown(_) => true,
+            _ => {
+                self.schema.kind == Type::String
+                    && self.schema.name.as_deref() != Some("io.debezium.data.Uuid")
+            }
+        }
+    }
+
     /// The elements of an array's placeholder: a number per byte, a boolean per bit, or else one.
     fn unavailable_items(&self, placeholder: &Bytes) -> Option<Vec<Value>> {
         let numbers =

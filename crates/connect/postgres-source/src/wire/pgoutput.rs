@@ -87,7 +87,14 @@ impl Message {
             b'U' => {
                 let table_id = body.u32()?;
                 let old = if body.0.starts_with(b"N") { None } else { Some(row(body)?) };
-                Self::Change { table_id, change: Change::Update { old, new: row(body)? } }
+                let mut new = row(body)?;
+                // The old row has the unchanged values of the replica identity.
+                for (old, new) in old.iter().flatten().zip(&mut new) {
+                    if matches!((old, &*new), (Cell::Text(_), Cell::Unchanged)) {
+                        new.clone_from(old);
+                    }
+                }
+                Self::Change { table_id, change: Change::Update { old, new } }
             }
             b'T' => {
                 let (count, _options) = (body.u32()?, body.u8()?);
@@ -145,7 +152,7 @@ fn row(body: &mut Reader) -> DatabaseResult<Vec<Cell>> {
 mod tests {
     use super::*;
 
-    const UPDATE: &[u8] = b"U\0\0\0\x07K\0\x02t\0\0\0\x011nN\0\x02un";
+    const UPDATE: &[u8] = b"U\0\0\0\x07K\0\x03t\0\0\0\x011nnN\0\x03uun";
 
     #[test]
     fn null_absent_and_unchanged_values_are_distinct() {
@@ -153,8 +160,8 @@ mod tests {
         let Message::Change { table_id: 7, change: Change::Update { old, new } } = message else {
             panic!("{message:?}");
         };
-        assert_eq!(old.unwrap(), [Cell::Text("1".into()), Cell::Absent]);
-        assert_eq!(new, [Cell::Unchanged, Cell::Null]);
+        assert_eq!(old.unwrap(), [Cell::Text("1".into()), Cell::Absent, Cell::Absent]);
+        assert_eq!(new, [Cell::Text("1".into()), Cell::Unchanged, Cell::Null]);
     }
 
     #[test]
