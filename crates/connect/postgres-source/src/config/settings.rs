@@ -49,6 +49,8 @@ pub(crate) struct Settings {
     skipped_operations: Vec<String>,
     /// Whether the user has yet to decide what a `TRUNCATE` means for the consumers.
     pub(crate) stops_at_truncate: bool,
+    /// Whether the rows are events of an outbox, which a snapshot would send again.
+    pub(crate) is_outbox: bool,
     pub(crate) skips_unchanged_rows: bool,
     pub(crate) has_tombstones: bool,
     pub(crate) has_transaction_metadata: bool,
@@ -110,6 +112,7 @@ impl Settings {
             },
             skipped_operations,
             stops_at_truncate: is_undecided && !is_outbox,
+            is_outbox,
             skips_unchanged_rows: parsed.boolean("skip.messages.without.change"),
             has_tombstones: parsed.boolean("tombstones.on.delete"),
             has_transaction_metadata: parsed.boolean("provide.transaction.metadata"),

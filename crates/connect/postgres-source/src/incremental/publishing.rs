@@ -104,6 +104,11 @@ impl Snapshots {
         Ok(names)
     }
 
+    /// Requests all rows of a table that has a primary key.
+    pub(crate) fn request_table(&mut self, table: &TableName) {
+        self.request(Request { table: table.to_string(), ..Request::default() });
+    }
+
     fn request(&mut self, request: Request) {
         self.backlog.add(request);
         self.has_changed = true;

@@ -4,6 +4,9 @@
 //! offset of a partition of its own, so a change is also found while no task runs. A check takes a
 //! constant number of queries.
 //!
+//! If a migration has filled a new column with values that no schema's default tells, such as those
+//! of `now()`, the check asks for a snapshot of the table instead of warning.
+//!
 //! A check never fails the task. One that fails keeps the former fingerprint, so the next one finds
 //! the same changes. Without a fingerprint, the failure is counted as a gap.
 
@@ -17,14 +20,16 @@ use connect_api::source::OffsetMap;
 use connect_postgres::quote_literal;
 use serde::Deserialize;
 use tokio::time::timeout;
-use tracing::warn;
+use tracing::{info, warn};
 
 use super::catalog::{self, ListedTable};
 use super::comparison::{self, Change, ColumnChange};
 use super::fingerprint::{self, Fingerprint, Table};
 use super::known_columns::KnownColumns;
 use super::publication::{self, RowFilters};
-use crate::config::{MatchResult, Settings, TableName};
+use super::selection;
+use crate::config::{MatchResult, Patterns, Settings, TableName};
+use crate::types::literal;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 
 const OFFSET_ENTRY: &str = "klamm_types";
@@ -59,6 +64,8 @@ pub(crate) struct Drift {
     /// The tables whose existing rows the start has reported, until a check succeeds.
     added: Vec<TableName>,
     pub(crate) known: KnownColumns,
+    /// The tables that need a snapshot. Its request must be stored no later than the fingerprint.
+    pub(crate) outdated: Vec<TableName>,
 }
 
 #[derive(Deserialize)]
@@ -176,7 +183,9 @@ impl Drift {
             if !captured.is_empty() {
                 published = publication::row_filters(connection, name).await?;
             }
-            report(connection, settings, former, &current, &self.added, has_all_tables).await?;
+            let added = &self.added;
+            let outdated = report(connection, settings, former, &current, added, has_all_tables);
+            self.outdated.extend(outdated.await?);
             report_unpublished(settings, &captured, &published);
         }
         self.known.learn(&current);
@@ -185,6 +194,7 @@ impl Drift {
     }
 }
 
+/// Returns the tables that need a snapshot.
 async fn report(
     connection: &mut Connection,
     settings: &Settings,
@@ -192,8 +202,8 @@ async fn report(
     current: &Fingerprint,
     added: &[TableName],
     has_all_tables: bool,
-) -> DatabaseResult<()> {
-    let changes = comparison::changes(former, current);
+) -> DatabaseResult<Vec<TableName>> {
+    let mut changes = comparison::changes(former, current);
     let mut joined = Vec::new();
     for (_, change) in &changes {
         if let Change::Entered(ids) | Change::Attached(ids) = change {
@@ -205,6 +215,7 @@ async fn report(
         id_array(joined.into_iter())
     );
     let filled = read_ids(connection, &query).await?;
+    let outdated = take_filled_tables(connection, settings, &mut changes).await?;
     // The task itself requests or reports the rows of a table that it finds unpublished.
     let is_published_by_task = |name: &TableName| {
         let is_late = |it: &Table| it.is_published_late || it.entries.is_empty() && !has_all_tables;
@@ -231,6 +242,51 @@ async fn report(
             warn!("{}", warning(table, change, &settings.snapshot_command(table)));
         }
     }
+    report_unnamed(settings, former, current);
+    Ok(outdated)
+}
+
+/// Removes the new columns that a snapshot can repair, and returns their tables. A snapshot would
+/// duplicate the rows of a table without a key. A constant default reaches a copy with the schema.
+async fn take_filled_tables(
+    connection: &mut Connection,
+    settings: &Settings,
+    changes: &mut Vec<(&TableName, Change)>,
+) -> DatabaseResult<Vec<TableName>> {
+    let is_filled = |change: &Change| matches!(change, Change::Column(_, ColumnChange::Filled));
+    let mut outdated = Vec::new();
+    if settings.is_outbox || !changes.iter().any(|(_, change)| is_filled(change)) {
+        return Ok(outdated);
+    }
+    for selection in selection::read(connection, &Patterns::default(), settings).await? {
+        let table = selection.table;
+        if !changes.iter().any(|(name, change)| **name == table.name && is_filled(change))
+            || !(table.has_primary_key && table.is_readable)
+            || !settings.allows_snapshot(&table.name)?
+        {
+            continue;
+        }
+        let publication = settings.replication.streamed_publication();
+        let definition = catalog::current(connection, &table, publication, settings).await?;
+        let needed = definition.needed_columns(settings)?;
+        let count = changes.len();
+        changes.retain(|(name, change)| {
+            let Change::Column(column, ColumnChange::Filled) = change else { return true };
+            let found = definition.columns.iter().find(|it| it.name == *column);
+            let is_constant = found.and_then(|it| literal(it.default.as_ref()?)).is_some();
+            let is_taken = **name == table.name && needed.contains(&&**column) && !is_constant;
+            if is_taken {
+                info!("column {name}.{column} was added with values, so its table gets a snapshot");
+            }
+            !is_taken
+        });
+        outdated.extend((changes.len() < count).then_some(table.name));
+    }
+    Ok(outdated)
+}
+
+/// Warns of the changes that belong to no known table.
+fn report_unnamed(settings: &Settings, former: &Fingerprint, current: &Fingerprint) {
     if former.publication != current.publication {
         drops::count("unpublished-operation", 1);
         warn!(
@@ -246,7 +302,6 @@ async fn report(
             which; if that has changed a table's rows, run `klamm connectors snapshot` for it"
         );
     }
-    Ok(())
 }
 
 const fn reason(change: &Change) -> &'static str {

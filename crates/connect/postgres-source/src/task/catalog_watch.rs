@@ -1,12 +1,15 @@
-//! Notices new tables within seconds, and publishes them while the task streams.
+//! Notices new tables and columns within seconds. It publishes the tables, and starts the check for
+//! DDL, which may request a snapshot for the columns.
 //!
-//! A table that is not published leaves no trace in the stream, so the task polls a digest of the
-//! catalog, and acts only when that digest has changed.
+//! Neither leaves a trace in the stream, so the task polls a digest of the catalog, and acts only
+//! when that digest has changed.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use connect_postgres::Cause;
 use serde::Deserialize;
+use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
 
 use crate::config::Settings;
@@ -23,23 +26,28 @@ const DIGEST: &str = "SELECT concat_ws(' ',
         (SELECT sum(xmin::text::int8) FROM pg_class WHERE relpersistence = 'p'),
         (SELECT sum(xmin::text::int8) FROM pg_namespace),
         (SELECT sum(xmin::text::int8) FROM pg_publication),
-        (SELECT sum(oid::int8) FROM pg_publication_rel)) AS tables";
+        (SELECT sum(oid::int8) FROM pg_publication_rel)) AS tables,
+    (SELECT sum(relnatts) FROM pg_class WHERE relpersistence = 'p' AND relkind = 'r') AS columns";
 
 pub(super) struct CatalogWatch {
     due: Instant,
     /// The digest for which the publication is complete.
     published: String,
     was_refused: bool,
+    column_count: u64,
+    pub(super) monitor: Arc<Notify>,
 }
 
 #[derive(Deserialize)]
 struct Digest {
     tables: String,
+    columns: u64,
 }
 
 impl CatalogWatch {
     pub(super) fn new() -> Self {
-        Self { due: Instant::now(), published: String::new(), was_refused: false }
+        let (published, monitor) = Default::default();
+        Self { due: Instant::now(), published, was_refused: false, column_count: 0, monitor }
     }
 
     /// Checks the catalog if that is due. Returns why the task must fail, if it must. Any other
@@ -51,7 +59,7 @@ impl CatalogWatch {
         settings: &Settings,
     ) -> Option<String> {
         let started = Instant::now();
-        if started < self.due || !settings.replication.is_publication_automatic() {
+        if started < self.due {
             return None;
         }
         let checked = self.try_check(connection, snapshots, settings).await;
@@ -81,8 +89,11 @@ impl CatalogWatch {
             // The server or a firewall may have closed the idle connection.
             return Ok(None);
         };
+        if std::mem::replace(&mut self.column_count, digest.columns) != digest.columns {
+            self.monitor.notify_one();
+        }
         let mut refusal = None;
-        if digest.tables != self.published {
+        if digest.tables != self.published && settings.replication.is_publication_automatic() {
             connection.execute(LIMIT_LOCK_WAITS).await?;
             refusal = match snapshots.publish(&mut connection, Some(Vec::new())).await {
                 Err(error) if error.cause == Cause::Access => Some(error.to_string()),

@@ -227,8 +227,10 @@ impl PostgresTask {
         let (envelopes, signals) = (Arc::clone(&self.envelopes), self.snapshots.new_signals());
         let trail = self.trail.unwrap_or(Trail::starting_at(position.commit));
         let mut streaming = Streaming::new(stream, envelopes, decoder, trail, signals);
-        streaming.known_columns =
-            self.monitor.as_ref().map(|it| it.known.clone()).unwrap_or_default();
+        if let Some(monitor) = &self.monitor {
+            streaming.known_columns = monitor.known.clone();
+            streaming.catalog_watch.monitor = Arc::clone(&monitor.wakeup);
+        }
         Ok(Phase::Streaming(streaming.into()))
     }
 
@@ -257,9 +259,12 @@ impl SourceTask for PostgresTask {
         let (records, offset) =
             self.next_batch().await.inspect_err(|_| self.phase = Phase::Ended)?;
         let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
-        let offset = offset.map(|(position, offset)| self.complete(position, &offset));
         let tables =
             self.monitor.as_mut().filter(|_| offset.is_some()).and_then(Monitor::take_offset);
+        while let Some(table) = self.monitor.as_mut().and_then(Monitor::take_outdated) {
+            self.snapshots.request_table(&table);
+        }
+        let offset = offset.map(|(position, offset)| self.complete(position, &offset));
         let tables = tables.map(|offset| SourceOffset {
             partition: Drift::partition(&self.settings.naming.prefix),
             offset,

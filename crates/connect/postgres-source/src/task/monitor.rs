@@ -4,10 +4,10 @@
 use std::sync::Arc;
 
 use connect_api::source::OffsetMap;
-use tokio::sync::watch;
+use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 
-use crate::config::Settings;
+use crate::config::{Settings, TableName};
 use crate::server::drift::Drift;
 use crate::server::known_columns::KnownColumns;
 use crate::server::slot;
@@ -16,7 +16,10 @@ use crate::wire::{self, DatabaseResult, Purpose};
 /// Dropping it ends the checks.
 pub(super) struct Monitor {
     offset: watch::Receiver<OffsetMap>,
+    outdated: mpsc::UnboundedReceiver<TableName>,
     pub(super) known: KnownColumns,
+    /// Starts the next check at once.
+    pub(super) wakeup: Arc<Notify>,
     _checks: JoinSet<()>,
 }
 
@@ -25,19 +28,32 @@ impl Monitor {
         let (sender, mut offset) = watch::channel(drift.offset());
         offset.mark_changed();
         let (mut checks, known) = (JoinSet::new(), drift.known.clone());
+        let (requests, outdated) = mpsc::unbounded_channel();
+        let request_snapshots =
+            move |drift: &mut Drift| drift.outdated.drain(..).for_each(|it| _ = requests.send(it));
+        request_snapshots(&mut drift);
+        let wakeup = Arc::new(Notify::new());
+        let woken = Arc::clone(&wakeup);
         checks.spawn(async move {
             loop {
-                tokio::time::sleep(settings.replication.wal_check_interval).await;
+                let interval = settings.replication.wal_check_interval;
+                _ = tokio::time::timeout(interval, woken.notified()).await;
                 if let Err(error) = check(&settings, &mut drift).await {
                     tracing::warn!("check replication slot {}: {error}", settings.replication.slot);
                 }
+                request_snapshots(&mut drift);
                 let latest = drift.offset();
                 if *sender.borrow() != latest {
                     sender.send_replace(latest);
                 }
             }
         });
-        Self { offset, known, _checks: checks }
+        Self { offset, outdated, known, wakeup, _checks: checks }
+    }
+
+    /// The next table that needs a snapshot. The tables of a check are available before its offset.
+    pub(super) fn take_outdated(&mut self) -> Option<TableName> {
+        self.outdated.try_recv().ok()
     }
 
     /// The fingerprint of the tables, if it has changed since the last call.

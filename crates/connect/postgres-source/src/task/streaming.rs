@@ -36,7 +36,7 @@ pub(super) struct Streaming {
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
-    catalog_watch: CatalogWatch,
+    pub(super) catalog_watch: CatalogWatch,
     /// For each partition or child that is sent under an ancestor, the id of that ancestor.
     owners: HashMap<u32, u32>,
     lookups: HashMap<u32, Arc<Lookup>>,

@@ -16,5 +16,5 @@ mod tests;
 pub(crate) use codec::{BinaryMode, Codec, Modes};
 pub(crate) use decimal::DecimalMode;
 pub(crate) use source_type::SourceType;
-pub(crate) use substitutes::uuid_text;
+pub(crate) use substitutes::{literal, uuid_text};
 pub(crate) use temporal::TimeMode;

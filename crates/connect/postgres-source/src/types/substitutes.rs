@@ -149,7 +149,7 @@ pub(crate) fn uuid_text(mut bytes: [u8; 16], version: u8) -> String {
 }
 
 /// The text of `1.5`, `true` or `'it''s'::text`. The server puts operations in parentheses.
-fn literal(expression: &str) -> Option<String> {
+pub(crate) fn literal(expression: &str) -> Option<String> {
     if let Some(quoted) = expression.strip_prefix('\'') {
         return Some(quoted.rsplit_once('\'')?.0.replace("''", "'"));
     }
