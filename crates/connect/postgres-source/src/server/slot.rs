@@ -25,6 +25,8 @@ pub(crate) struct Slot {
     /// Transactions that committed before this LSN cannot be streamed again.
     pub(crate) confirmed: Lsn,
     pub(crate) is_lost: bool,
+    /// PostgreSQL's reason for the loss, from version 17 on. Version 16 tells only of a `conflict`.
+    pub(crate) invalidation_reason: Option<String>,
     pub(crate) retained_bytes: i64,
     /// The WAL that can be written before `max_slot_wal_keep_size` invalidates the slot.
     pub(crate) remaining_bytes: Option<i64>,
@@ -124,8 +126,11 @@ async fn read(
             coalesce(restart_lsn - '0/0', 0) AS restart,
             coalesce(confirmed_flush_lsn - '0/0', 0) AS confirmed,
             (wal_status = 'lost') IS TRUE AS is_lost,
+            coalesce(to_jsonb(s) ->> 'invalidation_reason',
+                CASE to_jsonb(s) ->> 'conflicting' WHEN 'true' THEN 'conflict' END)
+                AS invalidation_reason,
             coalesce({WAL_END} - restart_lsn, 0) AS retained_bytes, safe_wal_size AS remaining_bytes
-        FROM pg_replication_slots WHERE slot_name = '{}'",
+        FROM pg_replication_slots s WHERE slot_name = '{}'",
         replication.slot
     );
     Ok(connection.rows(&query).await?.pop())

@@ -64,9 +64,7 @@ pub(super) fn plan(
     let is_other_system = matches!(divergence, Some(Divergence::OtherSystem { .. }));
     let reason = divergence.as_ref().map(Divergence::to_string).unwrap_or_default();
     let (gap, is_accepted) = match usable {
-        None if slot.is_some() => {
-            ("was invalidated (see max_slot_wal_keep_size)".to_owned(), false)
-        }
+        None if slot.is_some() => (format!("was invalidated ({})", invalidation(slot)), false),
         None if is_other_system => {
             (format!("does not exist on this server, {reason}"), replication.drops_slot_on_stop)
         }
@@ -104,6 +102,18 @@ pub(super) fn plan(
     drops::count("slot-gap", 1);
     tracing::warn!("{message}{}", if takes_snapshot { AFTER_SNAPSHOT } else { "" });
     Ok(Plan { resume: from_slot, takes_snapshot })
+}
+
+/// The setting that has made the server invalidate a slot.
+fn invalidation(slot: Option<&Slot>) -> &str {
+    match slot.and_then(|slot| slot.invalidation_reason.as_deref()) {
+        None | Some("wal_removed") => "see max_slot_wal_keep_size",
+        Some("idle_timeout") => "see idle_replication_slot_timeout",
+        Some("rows_removed") => "see hot_standby_feedback and primary_slot_name on the standby",
+        Some("wal_level_insufficient") => "see wal_level on the primary",
+        Some("conflict") => "see hot_standby_feedback, and wal_level on the primary",
+        Some(other) => other,
+    }
 }
 
 fn conflict(slot: &Slot) -> Option<String> {
@@ -166,6 +176,19 @@ mod tests {
             let error = check("", offset, slot.clone()).unwrap_err();
             assert!(error.message.contains(message) && error.is_permanent());
             assert_eq!(check("snapshot.mode=when_needed", offset, slot), Ok((resume, true)));
+        }
+    }
+
+    #[test]
+    fn an_invalidated_slot_is_blamed_on_the_setting_of_its_reason() {
+        for (reason, setting) in [
+            (None, "max_slot_wal_keep_size"),
+            (Some("idle_timeout"), "idle_replication_slot_timeout"),
+            (Some("rows_removed"), "hot_standby_feedback"),
+        ] {
+            let invalidation_reason = reason.map(str::to_owned);
+            let lost = Slot { is_lost: true, invalidation_reason, ..slot(5) };
+            assert!(check("", at(9), Some(lost)).unwrap_err().message.contains(setting));
         }
     }
 
