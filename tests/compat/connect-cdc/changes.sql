@@ -29,10 +29,14 @@ INSERT INTO extremes SELECT id + 10, d, t, ts, ts3, tstz FROM extremes;
 INSERT INTO shapes TABLE shapes;
 DELETE FROM required WHERE id = 1;
 DELETE FROM defaults WHERE id = md5('1')::uuid;
-INSERT INTO toasted VALUES
-    (1, 1, repeat('t', 2000), repeat('d', 40)::bytea, to_jsonb(repeat('j', 40)), ARRAY[repeat('a', 40)], '{1,2,3,4,5}', '{1,2,3}',
-     ARRAY[md5('1'), md5('2')]::uuid[], hstore('k', repeat('v', 40)), array_fill(date '2020-01-02', '{9}'));
-UPDATE toasted SET n = 2;
+INSERT INTO toasted SELECT
+     generate_series(1, 2), 1, repeat('t', 2000), repeat('d', 40)::bytea, to_jsonb(repeat('j', 40)), ARRAY[repeat('a', 40)], '{1,2,3,4,5}', '{1,2,3}',
+     ARRAY[md5('1'), md5('2')]::uuid[], hstore('k', repeat('v', 40)), array_fill(date '2020-01-02', '{9}');
+-- Klamm would read the arrays of numbers from the table if the row were still there.
+BEGIN;
+UPDATE toasted SET n = 2 WHERE id = 2;
+DELETE FROM toasted WHERE id = 2;
+COMMIT;
 INSERT INTO parts VALUES (2, 'low');
 UPDATE parts SET id = 12 WHERE id = 2;
 UPDATE "My Shop"."1st order-ítem's" SET "2 größe_x" = 'b';

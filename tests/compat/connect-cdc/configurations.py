@@ -10,11 +10,19 @@ def tables(names: str) -> Config:
 
 
 def unwrapped(keys: Config) -> Config:
-    keys = {"type": "io.debezium.transforms.ExtractNewRecordState"} | keys
+    keys = {"type": "io.debezium.transforms.ExtractNewRecordState", "replace.null.with.default": "true"} | keys
     prefixed = {f"transforms.unwrap.{key}": value for key, value in keys.items()}
     return tables("customers full_rows keyless") | {"transforms": "unwrap"} | prefixed
 
 
+# Klamm has other defaults for these keys, because Debezium's lose values or block the application.
+DEBEZIUM_DEFAULTS = {
+    "publication.autocreate.mode": "all_tables",
+    "skipped.operations": "t",
+    "interval.handling.mode": "numeric",
+    "include.unknown.datatypes": "false",
+    "event.converting.failure.handling.mode": "warn",
+}
 TYPES = tables("numbers texts times others arrays defaults required toasted")
 TIMES = tables("times arrays defaults required")
 NULLS = {"value.converter": JSON_CONVERTER, "value.converter.replace.null.with.default": "false"}
@@ -64,7 +72,7 @@ CONFIGURATIONS: dict[str, Config] = {
         "column.mask.with.3.chars": "public.customers.name",
         "column.truncate.to.4.chars": "public.customers.note",
         "column.mask.hash.SHA-256.with.salt.pepper": "public.customers.email",
-        "column.mask.hash.v2.SHA-256.with.salt.pepper": "public.keyless.b",
+        "column.mask.hash.v2.SHA-256.with.salt.pepper": "public.full_rows.b",
         "snapshot.select.statement.overrides": "public.customers",
         "snapshot.select.statement.overrides.public.customers": "SELECT * FROM customers WHERE id < 3 ORDER BY id DESC",
     },

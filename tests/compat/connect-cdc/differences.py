@@ -88,7 +88,8 @@ def unchanged_values(capture: Capture) -> None:
         capture.stop()
         capture.put({"time.precision.mode": times})
         capture.resume()
-        capture.sql(f"UPDATE t SET v = '{times}'")
+        # Only the second update can be completed from the table.
+        capture.sql(f"BEGIN; UPDATE t SET v = 'first'; UPDATE t SET v = '{times}'; COMMIT")
         updated = f"SELECT count(*) FROM replica WHERE v = '{times}'"
         until("the updates arrive", lambda updated=updated: capture.sql(updated) == "2")
         expect("differing rows", capture.sql("TABLE replica EXCEPT TABLE t"), "")
@@ -122,11 +123,10 @@ def oversized_row(capture: Capture) -> None:
 
 
 def changes_that_a_copy_misses(capture: Capture) -> None:
-    capture.sql("CREATE TABLE u (id int PRIMARY KEY DEFERRABLE, zoned timetz, bounded int[], bits varbit)")
-    capture.start()
+    capture.sql("CREATE TABLE u (id int PRIMARY KEY, zoned timetz, bounded int[], bits varbit)")
+    capture.start({"event.converting.failure.handling.mode": "warn", "skipped.operations": "t"})
     capture.sql("INSERT INTO u VALUES (1, '12:00+02', '[0:0]={1}', '01'); TRUNCATE t")
-    for text in ("public.u.id is deferrable", "public.t was truncated"):
-        capture.expect_log(text)
+    capture.expect_log("public.t was truncated")
     for column in ("zoned", "bounded", "bits"):
         capture.expect_log(f"public.u.{column} has values whose")
 

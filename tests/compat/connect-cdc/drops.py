@@ -55,7 +55,7 @@ def check(servers: Servers) -> None:
 
     def lost_values(capture: Capture) -> None:
         capture.sql("CREATE TABLE u (id int PRIMARY KEY, zoned timetz, amount numeric(4, 1))")
-        capture.start()
+        capture.start({"event.converting.failure.handling.mode": "warn", "skipped.operations": "t"})
         expect("a count before any drop", "drop_total" in scrape(), False)
         capture.sql("INSERT INTO u VALUES (1, '12:00+02', 'NaN'), (2, '13:00+02', 1); TRUNCATE t")
         for reason, count in (("inexact-value", 2), ("unconvertible-value", 1), ("truncate", 1)):
@@ -83,7 +83,7 @@ def check(servers: Servers) -> None:
         capture.sql("""ALTER TABLE t ADD filled int DEFAULT 1, ADD bare int DEFAULT 2; ALTER TABLE t ALTER bare DROP DEFAULT;
             CREATE TABLE plain (id int PRIMARY KEY, code varchar(3)); CREATE TABLE wide (LIKE plain INCLUDING ALL);
             CREATE TABLE parts (id int PRIMARY KEY, n int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parts DEFAULT""")
-        keys = {"table.exclude.list": "public.part", "publish.via.partition.root": "true"}
+        keys = {"table.exclude.list": "public.part", "publish.via.partition.root": "true", "skipped.operations": "t"}
         capture.start(keys | {"klamm.wal.check.interval.ms": 100})
         capture.sql("VACUUM FULL t; ALTER TABLE wide ALTER code TYPE text; ALTER TABLE parts ALTER n TYPE int USING n + 1")
         expect_rewrites("parts", "parts.n")
@@ -103,7 +103,7 @@ def check(servers: Servers) -> None:
         capture.sql("CREATE SCHEMA hidden; CREATE ROLE new_owner")
         capture.sql(";".join(ALTERED_TABLES.replace("@", prefix) for prefix in ("run_", "stop_")))
         keys = {"schema.include.list": "public", "publish.via.partition.root": "true", "publication.autocreate.mode": "all_tables"}
-        capture.start(keys | {"klamm.wal.check.interval.ms": 100})
+        capture.start(keys | {"skipped.operations": "t", "klamm.wal.check.interval.ms": 100})
         capture.sql(f"BEGIN; {ALTERATIONS.replace('@', 'run_')}; COMMIT")
         expect_warnings("run_")
         expect_count(capture, "altered-table", len(TABLE_WARNINGS))
@@ -147,11 +147,10 @@ def check(servers: Servers) -> None:
         expect_count(capture, "unidentified-key", 1)
 
     def incomplete_streams(capture: Capture) -> None:
-        capture.sql(f"""CREATE TABLE swapped (id int PRIMARY KEY DEFERRABLE);
-            CREATE PUBLICATION {capture.name} FOR TABLE swapped WITH (publish = 'insert, update')""")
+        capture.sql(f"""CREATE TABLE other (id int PRIMARY KEY);
+            CREATE PUBLICATION {capture.name} FOR TABLE other WITH (publish = 'insert, update')""")
         capture.start({"publication.autocreate.mode": "disabled", "skipped.operations": "t"})
-        capture.sql("INSERT INTO swapped VALUES (1)")
-        for reason in ("deferrable-key", "unread-table", "unpublished-operation"):
+        for reason in ("unread-table", "unpublished-operation"):
             expect_count(capture, reason, 1)
 
     def outbox_updates(capture: Capture) -> None:

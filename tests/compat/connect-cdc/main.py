@@ -1,6 +1,6 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, and incremental snapshots.
+Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, values, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
 `recent`: features of PostgreSQL 18, which comes from `POSTGRES_BIN` or micromamba.
@@ -21,6 +21,7 @@ import recent
 import records
 import stalls
 import takeover
+import values
 from cluster import Cluster
 from pipeline import Servers
 from postgres import Postgres
@@ -31,6 +32,7 @@ CHECKS = {
     "bad-input": bad_input.check,
     "incremental": incremental.check,
     "publishing": publishing.check,
+    "values": values.check,
     "stalls": stalls.check,
     "snapshot-speed": incremental.measure,
     "drops": drops.check,
@@ -49,7 +51,7 @@ def main(klamm: str, folder: str, *arguments: str) -> None:
     scratch = Path(folder)
     names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
     with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
-        for name in names or ["records", "bad-input", "drops", "losses", "publishing", "incremental", "stalls"]:
+        for name in names or ["records", "bad-input", "drops", "losses", "publishing", "values", "incremental", "stalls"]:
             CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
             print(f"{name}: ok", flush=True)
 

@@ -33,7 +33,8 @@ def compare(servers: Servers) -> None:
 
 
 def run(servers: Servers, is_java: bool) -> workload.Topics:
-    with servers.worker("theirs" if is_java else "ours", is_java) as worker:
+    nulls = {f"{part}.converter.replace.null.with.default": "true" for part in ("key", "value")}
+    with servers.worker("theirs" if is_java else "ours", is_java, nulls) as worker:
         return masked(workload.run(servers, worker) | routing.run(servers, worker))
 
 

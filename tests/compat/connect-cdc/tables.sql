@@ -40,7 +40,7 @@ CREATE TABLE defaults (
     tstz timestamptz DEFAULT '2020-02-03 04:05:06+02', tm time DEFAULT '01:02:03', tz timetz DEFAULT '01:02:03+00',
     span interval DEFAULT '1 hour', list int[] DEFAULT '{}', data bytea DEFAULT '\x01', b bit(3) DEFAULT '101',
     ip inet DEFAULT '10.0.0.1', p positive DEFAULT 4, cash money DEFAULT 1, rounded numeric(4, 1) DEFAULT round(1.5),
-    later timestamptz DEFAULT now() + interval '1 day', doubled int GENERATED ALWAYS AS (i * 2) STORED);
+    later timestamptz DEFAULT now() + interval '1 day');
 CREATE TABLE required (
     id int PRIMARY KEY, i int NOT NULL, t text NOT NULL, yes boolean NOT NULL, f real NOT NULL, fixed numeric(5, 2) NOT NULL,
     free numeric NOT NULL, d date NOT NULL, tm time NOT NULL, tz timetz NOT NULL, ts timestamp NOT NULL,

@@ -5,7 +5,7 @@ from typing import Any
 
 from confluent_kafka import TopicPartition
 
-from configurations import CONFIGURATIONS, Config
+from configurations import CONFIGURATIONS, DEBEZIUM_DEFAULTS, Config
 from connect_worker import Worker
 from pipeline import Reader, Servers
 from waiting import Failure, until
@@ -40,7 +40,7 @@ def run(servers: Servers, worker: Worker) -> Topics:
 
 
 def routed(topic: str, config: Config) -> Config:
-    return config | {
+    return DEBEZIUM_DEFAULTS | config | {
         "transforms": f"{config.get('transforms', '')},route".lstrip(","),
         "transforms.route.type": "org.apache.kafka.connect.transforms.RegexRouter",
         "transforms.route.regex": ".*",

@@ -1,8 +1,8 @@
 """Everyday migrations in a copy from PostgreSQL to PostgreSQL: main.py KLAMM SCRATCH [record] [FORMAT]...
 
 Each migration has a table, a source and a sink of its own, as in examples/cdc. It runs under writes, once while its source is
-current and once while the source is stopped. A copy that differs needs a warning that names the column, and a connector that stops
-needs such an error. Their advice is followed, after which the tables must be equal. `record` writes the outcomes to the manual.
+current and once while the source is stopped. A copy that differs needs the source's own snapshot, or a warning that names the column. A
+connector that stops needs such an error. Their advice is followed, after which the tables must be equal. `record` writes the outcomes to the manual.
 """
 
 import json
@@ -138,8 +138,11 @@ class Run:
     def follow_warnings(self) -> None:
         for name in self.without("is_equal(name)"):
             subject = rf"{name}\.{self.tables[name].column}\b"
-            pattern = rf"does not stream the generated column public\.{subject}|column public\.{subject}.*klamm connectors snapshot"
+            automatic = rf"column public\.{subject} was added with values, so its table gets a snapshot"
+            pattern = rf"{automatic}|does not stream the generated column public\.{subject}|column public\.{subject}.*klamm connectors snapshot"
             until(f"{self.tables[name].name} causes a warning", lambda it=pattern: re.search(it, self.worker.log()))
+            if re.search(automatic, self.worker.log()):
+                continue
             is_omitted = re.search(rf"generated column public\.{subject}", self.worker.log())
             self.outcomes[name] = max(self.outcomes[name], OMITTED if is_omitted else SNAPSHOT, key=OUTCOMES.index)
             command = [self.klamm, "connectors", "snapshot", "--url", self.worker.url, name, f"public.{name}"]

@@ -143,7 +143,7 @@ def types_survive_capture(stage: Stage, table: str = "customers", converters: Pr
         text = (EXAMPLE / f"{name}.json").read_text().replace("customers", table)
         for variable, value in {"PGPORT": db.port, "PGPASSWORD": db.password, "TOPIC_PREFIX": "types"}.items():
             text = text.replace(f"${{env:{variable}}}", str(value))
-        own = {"include.unknown.datatypes": True, "slot.name": table, "publication.name": table} if name == "source" else {}
+        own = {"interval.handling.mode": "string", "slot.name": table, "publication.name": table} if name == "source" else {}
         stage.worker.put(f"{table}-{name}", {**json.loads(text)["config"], **own, **(converters or {})})
     expect_equal_tables()
     insert(10)

@@ -67,7 +67,7 @@ class Copy:
         return name
 
     def start(self) -> None:
-        source = {"table.include.list": f"public.{self.table}", "include.unknown.datatypes": True}
+        source = {"table.include.list": f"public.{self.table}", "interval.handling.mode": "string", "skipped.operations": "t"}
         source |= {"topic.prefix": self.table, "slot.name": self.table, "publication.name": self.table}
         sink = {"topics": self.topic, "table.name.format": f"{self.table}_copy", "retry.backoff.ms": 100}
         for kind, keys in (
