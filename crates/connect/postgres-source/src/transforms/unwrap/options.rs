@@ -54,7 +54,7 @@ pub(crate) fn definition() -> ConfigDef {
         text("drop.fields.header.name", "The header that lists fields to remove."),
         flag("drop.fields.from.key", false, "Removes the listed fields from the key too."),
         flag("drop.fields.keep.schema.compatible", true, "Removes only optional fields."),
-        flag("replace.null.with.default", true, "Fills in defaults in the rewrite modes."),
+        flag("replace.null.with.default", false, "Fills in defaults in the rewrite modes."),
         choice("delete.handling.mode", &["drop", "rewrite", "none"], "Deprecated; for deletes."),
         flag("drop.tombstones", true, "Deprecated; removes tombstones."),
     ])
