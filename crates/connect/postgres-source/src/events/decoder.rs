@@ -196,15 +196,15 @@ impl Decoder {
         added
     }
 
-    /// Whether a placeholder in this update would be lost on a consumer.
-    pub(crate) fn needs_unchanged_values(&self, table_id: u32, change: &Change) -> bool {
-        let Change::Update { old, new } = change else { return false };
-        new.contains(&Cell::Unchanged)
-            && self
-                .tables
-                .get(&table_id)
-                .and_then(Option::as_ref)
-                .is_some_and(|table| table.needs_unchanged_values(old.as_deref(), new))
+    /// The indexes of the unchanged cells of an update that should be read from the table.
+    pub(crate) fn missing_cells(&self, table_id: u32, change: &Change) -> Vec<usize> {
+        if let Change::Update { old, new } = change
+            && new.contains(&Cell::Unchanged)
+            && let Some(Some(table)) = self.tables.get(&table_id)
+        {
+            return table.missing_cells(old.as_deref(), new);
+        }
+        Vec::new()
     }
 
     /// The `schema.table` of a captured table.

@@ -208,13 +208,14 @@ impl Table {
         !self.is_key_absent(old) && self.key.is_changed(old, new)
     }
 
-    /// Whether a consumer could not complete this update from a placeholder.
-    pub(super) fn needs_unchanged_values(&self, old: Option<&[Cell]>, new: &[Cell]) -> bool {
+    /// The indexes of the unchanged cells whose placeholder a consumer could not handle.
+    pub(super) fn missing_cells(&self, old: Option<&[Cell]>, new: &[Cell]) -> Vec<usize> {
         let is_moved = old.is_some_and(|old| self.is_key_changed(old, new));
-        self.value.columns.iter().any(|column| {
+        let is_missing = |column: &&Column| {
             new.get(column.index) == Some(&Cell::Unchanged)
                 && (is_moved || !column.shows_placeholder())
-        })
+        };
+        self.value.columns.iter().filter(is_missing).map(|column| column.index).collect()
     }
 
     pub(super) fn is_value_changed(&self, old: &[Cell], new: &[Cell]) -> bool {

@@ -4,7 +4,8 @@
 //!   key has changed, and cannot recognize the placeholder in a type such as an array of numbers.
 //!   The value is read only from the row version that the update's transaction wrote, so a record
 //!   never has the value of a later transaction.
-//! - Under a deferrable key, two rows can share a key within a transaction. When one of them leaves,
+//! - Under a deferrable key, two rows can share a key within a transaction. When one of them
+//! leaves,
 //!   its delete event would remove the other from a copy, so the row that now has the key follows.
 
 use std::collections::HashSet;
@@ -65,15 +66,18 @@ impl Lookup {
         !self.deferrable_key.is_empty()
     }
 
-    /// Replaces the unchanged cells of `row`, unless the row has changed since or is unreadable.
+    /// Replaces the `missing` cells of `row`, unless the row has changed since or is unreadable.
     pub(super) async fn complete(
         &self,
         connection: &mut Connection,
         row: &mut [Cell],
+        missing: &[usize],
         xid: u32,
     ) -> DatabaseResult<()> {
         let Some(condition) = condition(&self.identity, row) else { return Ok(()) };
-        let found = match self.read(connection, &format!("{condition} AND xmin = '{xid}'")).await {
+        let condition = format!("{condition} AND xmin = '{xid}'");
+        let is_read = |index| missing.contains(&index) || row.get(index) != Some(&Cell::Unchanged);
+        let found = match self.read(connection, &condition, is_read).await {
             Err(error) if error.cause != Cause::Unavailable => return Ok(()),
             found => found?,
         };
@@ -83,14 +87,16 @@ impl Lookup {
             column.is_none() || *cell == Cell::Unchanged || cell == current
         };
         if row.iter().zip(&found).zip(&self.columns).all(is_same) {
-            for (cell, current) in row.iter_mut().zip(found).filter(|it| *it.0 == Cell::Unchanged) {
+            let cells = row.iter_mut().zip(found).enumerate();
+            for (_, (cell, current)) in cells.filter(|(index, _)| missing.contains(index)) {
                 *cell = current;
             }
         }
         Ok(())
     }
 
-    /// The rows that now have the deferrable key of `row`, and that the publication's filter admits.
+    /// The rows that now have the deferrable key of `row`, and that the publication's filter
+    /// admits.
     pub(super) async fn holders(
         &self,
         connection: &mut Connection,
@@ -98,8 +104,8 @@ impl Lookup {
         row_filter: Option<&str>,
     ) -> DatabaseResult<Vec<Vec<Cell>>> {
         let Some(key) = condition(&self.deferrable_key, row) else { return Ok(Vec::new()) };
-        match self.read(connection, &format!("{key} AND ({})", row_filter.unwrap_or("true"))).await
-        {
+        let condition = format!("{key} AND ({})", row_filter.unwrap_or("true"));
+        match self.read(connection, &condition, |_| true).await {
             // The table or a column was dropped or renamed, which the check for DDL reports.
             Err(error) if error.cause == Cause::Schema => Ok(Vec::new()),
             found => found.map_err(|it| it.context(format_args!("read table {}", self.table))),
@@ -110,8 +116,11 @@ impl Lookup {
         &self,
         connection: &mut Connection,
         condition: &str,
+        is_read: impl Fn(usize) -> bool,
     ) -> DatabaseResult<Vec<Vec<Cell>>> {
-        let columns = Vec::from_iter(self.columns.iter().map(|it| it.as_deref().unwrap_or("NULL")));
+        let columns = self.columns.iter().enumerate();
+        let columns = columns.map(|(index, name)| name.as_deref().filter(|_| is_read(index)));
+        let columns = Vec::from_iter(columns.map(|name| name.unwrap_or("NULL")));
         let query = format!("SELECT {} FROM {} WHERE {condition}", columns.join(", "), self.table);
         connection.start_query(&query).await?;
         let mut rows = Vec::new();

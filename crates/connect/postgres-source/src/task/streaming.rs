@@ -211,7 +211,7 @@ impl Streaming {
                     }
                     Message::Change { table_id, change }
                         if self.deferrable.contains_key(&table_id)
-                            || self.decoder.needs_unchanged_values(table_id, &change) =>
+                            || !self.decoder.missing_cells(table_id, &change).is_empty() =>
                     {
                         Box::pin(self.decode_with_lookups(lsn, table_id, change, snapshots))
                             .await?;
@@ -237,15 +237,17 @@ impl Streaming {
         snapshots: &mut Snapshots,
     ) -> Result<()> {
         let (lookup, xid) = (Arc::clone(&self.lookups[&table_id]), self.decoder.xid());
-        if self.decoder.needs_unchanged_values(table_id, &change)
+        let missing = self.decoder.missing_cells(table_id, &change);
+        if !missing.is_empty()
             && let Change::Update { new, .. } = &mut change
         {
             let connection = self.queries_after_commit().await.map_err(failure)?;
-            lookup.complete(connection, new, xid).await.map_err(failure)?;
+            lookup.complete(connection, new, &missing, xid).await.map_err(failure)?;
         }
         let (left, first) = (self.written_keys.note(&lookup, &change), self.decoder.records.len());
         self.decode(lsn, Message::Change { table_id, change }, snapshots)?;
-        // A change without records was sent before a restart, together with the row that follows it.
+        // A change without records was sent before a restart, together with the row that follows
+        // it.
         if let Some(old) = left.filter(|_| self.decoder.records.len() > first) {
             let filter = self.deferrable.get(&table_id).cloned().flatten();
             let connection = self.queries_after_commit().await.map_err(failure)?;
