@@ -1,7 +1,8 @@
 //! One field of a table's key or value.
 //!
-//! Debezium's schemas cannot hold some values, such as a `numeric` NaN or the months of an interval.
-//! In a record with such a value, the field is a string instead. Other records keep their schema.
+//! Debezium's schemas cannot hold some values, such as a `numeric` NaN or the months of an
+//! interval. In a record with such a value, the field is a string instead. Other records keep their
+//! schema.
 //!
 //! Invariant: no value passes a rule that hides it. A masked or hashed column of any type becomes a
 //! string. Where a rule cannot be applied, the task fails before it sends the value.
@@ -163,8 +164,8 @@ impl Column {
         Ok(Some(column))
     }
 
-    /// Applies a mask or a hash, but no truncation. The hash of a key keeps its full length, because
-    /// shorter hashes would merge rows.
+    /// Applies a mask or a hash, but no truncation. The hash of a key keeps its full length,
+    /// because shorter hashes would merge rows.
     fn masked(
         table: &TableName,
         index: usize,
@@ -173,17 +174,14 @@ impl Column {
         is_in_key: bool,
         settings: &Settings,
     ) -> Option<Self> {
-        let column = Self::new(table, index, definition, settings);
-        let Some(mask @ (Mask::Replace(_) | Mask::Hash { .. })) = mask else { return column };
-        let (mut column, length) =
-            match column.filter(|it| it.usual.codec.schema.kind == Type::String && !is_in_key) {
-                Some(column) => (column, definition.source.length_and_scale().0 as usize),
-                None => {
-                    let source = SourceType::new("text", -1);
-                    let text = ColumnDefinition { source, default: None, ..definition.clone() };
-                    (Self::new(table, index, &text, settings)?, usize::MAX)
-                }
-            };
+        let mut column = Self::new(table, index, definition, settings)?;
+        let Some(mask @ (Mask::Replace(_) | Mask::Hash { .. })) = mask else { return Some(column) };
+        let mut length = definition.source.length_and_scale().0 as usize;
+        if is_in_key || column.usual.codec.schema.kind != Type::String {
+            let source = SourceType::new("text", -1);
+            let text = ColumnDefinition { source, default: None, ..definition.clone() };
+            (column, length) = (Self::new(table, index, &text, settings)?, usize::MAX);
+        }
         column.set_mask(mask, length);
         Some(column)
     }
@@ -245,8 +243,8 @@ impl Column {
                 if let Some(length) = self.length_max.filter(|it| text.chars().nth(*it).is_some()) {
                     return Err(Error::config(format!(
                         "column {} has a value that column.truncate.to.{length}.chars would cut, \
-                        but it is in the key or is not a string: hash the column instead, or remove \
-                        it from that rule",
+                        but it is in the key or is not a string: hash the column instead, or \
+                        remove it from that rule",
                         self.qualified_name
                     )));
                 }
