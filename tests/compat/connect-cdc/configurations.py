@@ -105,7 +105,7 @@ CONFIGURATIONS: dict[str, Config] = {
         }
     )
     | NULLS
-    | {"provide.transaction.metadata": "true"},
+    | {"provide.transaction.metadata": "true", "skipped.operations": "none"},
     "unwrap_tombstone": unwrapped({DELETES: "delete-to-tombstone", "add.headers": "op", "add.fields": "op"}) | NULLS,
     "unwrap_fields": unwrapped({"drop.fields.header.name": "drop", "drop.fields.from.key": "true"})
     | {
