@@ -19,7 +19,7 @@ use crate::wire::{Connection, DatabaseResult};
 pub(crate) struct Published {
     /// The tables whose existing rows were requested or reported.
     pub(crate) added: Vec<TableName>,
-    /// Why the task must fail, with the statement that lets it continue.
+    /// The error that must fail the task, with the statement that lets it continue.
     pub(crate) refusal: Option<String>,
 }
 

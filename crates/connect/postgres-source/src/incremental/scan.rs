@@ -243,7 +243,8 @@ impl Scan {
             Some(format!(" AND ({keys}) {operator} ({})", list(key?, |it| quote_literal(it))))
         });
         let mut bounds = String::from_iter(bounds);
-        // No index has the physical order. Without this bound, each chunk would sort all later rows.
+        // No index has the physical order. Without this bound, each chunk would sort all later
+        // rows.
         if keys == ROW_ADDRESS {
             let some = format!("SELECT {keys} AS address FROM {rows}{bounds} LIMIT {limit}");
             bounds = format!("{bounds} AND {keys} <= (SELECT max(address) FROM ({some}) chunk)");

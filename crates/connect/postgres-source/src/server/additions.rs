@@ -1,5 +1,5 @@
-//! Decides which tables a task adds to its publication while `publication.autocreate.mode` is unset.
-//! Pure.
+//! Decides which tables a task adds to its publication while `publication.autocreate.mode` is
+//! unset. Pure.
 //!
 //! Invariant: no addition makes a statement of the application fail. PostgreSQL rejects the updates
 //! and deletes of a published table that has no usable replica identity. Publishing a partitioned
@@ -18,7 +18,7 @@ use crate::config::{MatchResult, Settings};
 #[derive(Default)]
 pub(super) struct Additions<'a> {
     pub(super) tables: Vec<&'a ListedTable>,
-    /// Why the other missing tables cannot be added, by table id.
+    /// The warnings about the other missing tables, by table id.
     pub(super) obstacles: Vec<(u32, String)>,
     /// The obstacles that fail the task, because the user has asked for their tables.
     pub(super) refusals: Vec<String>,

@@ -295,8 +295,8 @@ fn report_omissions(definition: &mut TableDefinition, attributes: &[Attribute]) 
         }
         if *is_generated {
             tracing::warn!(
-                "PostgreSQL does not stream the generated column {table}.{name}; that takes version \
-                18, a stored column, and a publication with publish_generated_columns = stored"
+                "PostgreSQL does not stream the generated column {table}.{name}; that takes \
+                version 18, a stored column, and publish_generated_columns in the publication"
             );
             connect_api::drops::count("omitted-column", 1);
         }
@@ -336,7 +336,8 @@ pub(crate) async fn streamed_under(
     let rank = |index: &usize| array.iter().position(|it| *it == relation.columns[*index].name);
     let mut ordered: Vec<_> = (0..relation.columns.len()).filter(|it| rank(it).is_some()).collect();
     ordered.sort_by_key(rank);
-    // A partition has no columns of its own. Any other column was dropped since, and keeps its place.
+    // A partition has no columns of its own. Any other column was dropped since, and keeps its
+    // place.
     if ancestor.is_partitioned {
         for index in (0..relation.columns.len()).filter(|it| rank(it).is_none()) {
             ordered.insert(index, index);

@@ -27,7 +27,7 @@ pub(crate) struct Prepared {
     pub(crate) entries: Vec<Entry>,
     pub(crate) former_entries: BTreeSet<u32>,
     pub(crate) gaps: Vec<Gap>,
-    /// Why the task must fail, with the statement that lets it continue.
+    /// The error that must fail the task, with the statement that lets it continue.
     pub(crate) refusal: Option<String>,
 }
 
@@ -215,7 +215,9 @@ async fn read(connection: &mut Connection, settings: &Settings) -> DatabaseResul
                     'is_late', NOT r.xmin = a.xmin)
                 FROM pg_publication_rel r JOIN pg_attribute a ON attrelid = prrelid AND attnum = -1
                 WHERE prpubid = p.oid) AS entries,
-            ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(pubname::text)) AS published
+            CASE WHEN p.oid IS NULL THEN ARRAY[]::int8[] ELSE
+                ARRAY(SELECT relid::int8 FROM pg_get_publication_tables(pubname::text))
+            END AS published
         FROM (SELECT) one LEFT JOIN pg_publication p ON pubname = {}",
         !(settings.is_skipped("u") && settings.is_skipped("d")),
         quote_literal(&settings.replication.publication)

@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_postgres::Cause;
+use connect_postgres::{Cause, DatabaseError};
 use serde::Deserialize;
 use tokio::sync::Notify;
 use tokio::time::{Instant, timeout};
@@ -18,8 +18,8 @@ use crate::wire::{self, Connection, DatabaseResult, Purpose};
 
 const INTERVAL_MAX: Duration = Duration::from_secs(2);
 /// The stream waits during a check, so a slow check is followed by this many times its duration.
-const PAUSE_FACTOR: u32 = 20;
-const PAUSE_MAX: Duration = Duration::from_secs(60);
+const PAUSE_FACTOR: u32 = 5;
+const PAUSE_MAX: Duration = Duration::from_secs(10);
 const DIGEST_TIMEOUT: Duration = Duration::from_secs(5);
 
 const DIGEST: &str = "SELECT concat_ws(' ',
@@ -69,7 +69,8 @@ impl CatalogWatch {
             tracing::warn!("the check for new tables is postponed: {error}");
             None
         });
-        // A migration may give a table its key in a later transaction, so it gets one more interval.
+        // A migration may give a table its key in a later transaction, so it gets one more
+        // interval.
         let was_refused = std::mem::replace(&mut self.was_refused, refusal.is_some());
         refusal.filter(|_| was_refused)
     }
@@ -85,10 +86,9 @@ impl CatalogWatch {
             Some(connection) => connection,
             None => wire::connect(settings, Purpose::Queries).await?,
         };
-        let Ok(Ok(digest)) = timeout(DIGEST_TIMEOUT, connection.row::<Digest>(DIGEST)).await else {
-            // The server or a firewall may have closed the idle connection.
-            return Ok(None);
-        };
+        let timed_out = |_| DatabaseError::new(Cause::Unavailable, "timed out");
+        let digest: Digest =
+            timeout(DIGEST_TIMEOUT, connection.row(DIGEST)).await.map_err(timed_out)??;
         if std::mem::replace(&mut self.column_count, digest.columns) != digest.columns {
             self.monitor.notify_one();
         }

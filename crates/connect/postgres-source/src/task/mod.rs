@@ -163,8 +163,8 @@ impl PostgresTask {
             let names = newly_included(connection, &self.settings, &former).await;
             included = Some(names.map_err(failure)?);
         }
-        // The stream fails a little later, once an offset tells which tables were missing. Otherwise
-        // the tables that the user then adds would get no snapshot.
+        // The stream fails a little later, once an offset tells which tables were missing.
+        // Otherwise the tables that the user then adds would get no snapshot.
         let must_store_offset = stored.is_some() && !self.snapshots.knows_publication();
         let published = self.snapshots.publish(connection, included).await.map_err(failure)?;
         match published.refusal {
