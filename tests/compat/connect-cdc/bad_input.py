@@ -41,7 +41,7 @@ def privileges(capture: Capture) -> None:
     capture.sql("ALTER USER reader REPLICATION")
     capture.put({"column.exclude.list": "public.t.v", "table.include.list": "public.t"})
     for failure, repair in [
-        ('CREATE PUBLICATION "privileges" FOR TABLE ONLY "public"."t"', "CREATE PUBLICATION privileges FOR TABLE t WITH (publish = 'insert')"),
+        ('CREATE PUBLICATION "privileges" FOR TABLE ONLY', "CREATE PUBLICATION privileges FOR TABLE t WITH (publish = 'insert')"),
         ("public.t: permission denied", "ALTER TABLE t ENABLE ROW LEVEL SECURITY; GRANT SELECT (id) ON t TO reader"),
         ("row-level security", "ALTER USER reader BYPASSRLS"),
     ]:

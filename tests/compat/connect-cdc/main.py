@@ -1,6 +1,7 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, values, and incremental snapshots.
+Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, values,
+and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
 `recent`: features of PostgreSQL 18, which comes from `POSTGRES_BIN` or micromamba.

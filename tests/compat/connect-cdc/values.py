@@ -26,7 +26,8 @@ def check(servers: Servers) -> None:
 
 def start_copy(capture: Capture, table: str) -> None:
     capture.start({"table.include.list": f"public.{table}", "klamm.wal.check.interval.ms": 3_600_000})
-    sink = {"topics": f"{capture.name}.public.{table}", "table.name.format": "replica", "connection.url": capture.postgres.jdbc_url(capture.name)}
+    sink = {"topics": f"{capture.name}.public.{table}", "table.name.format": "replica"}
+    sink |= {"connection.url": capture.postgres.jdbc_url(capture.name)}
     capture.worker.put(f"{capture.name}-sink", SINK | capture.postgres.sink_config() | sink)
 
 

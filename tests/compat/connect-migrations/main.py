@@ -2,7 +2,8 @@
 
 Each migration has a table, a source and a sink of its own, as in examples/cdc. It runs under writes, once while its source is
 current and once while the source is stopped. A copy that differs needs the source's own snapshot, or a warning that names the column. A
-connector that stops needs such an error. Their advice is followed, after which the tables must be equal. `record` writes the outcomes to the manual.
+connector that stops needs such an error. Their advice is followed, after which the tables must be equal.
+`record` writes the outcomes to the manual.
 """
 
 import json
@@ -139,7 +140,8 @@ class Run:
         for name in self.without("is_equal(name)"):
             subject = rf"{name}\.{self.tables[name].column}\b"
             automatic = rf"column public\.{subject} was added with values, so its table gets a snapshot"
-            pattern = rf"{automatic}|does not stream the generated column public\.{subject}|column public\.{subject}.*klamm connectors snapshot"
+            pattern = rf"does not stream the generated column public\.{subject}|column public\.{subject}.*klamm connectors snapshot"
+            pattern += f"|{automatic}"
             until(f"{self.tables[name].name} causes a warning", lambda it=pattern: re.search(it, self.worker.log()))
             if re.search(automatic, self.worker.log()):
                 continue
