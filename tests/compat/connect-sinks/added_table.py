@@ -104,7 +104,8 @@ def a_large_value_is_updated_before_its_snapshot(stage: Stage) -> None:
     until("the source streams", lambda: worker.offsets("early"))
     worker.put("early", source | {"table.include.list": "public.early,public.embedded"})
     stage.expect_log("table public.embedded is newly included")
-    db.sql("UPDATE embedded SET n = 1 WHERE id = 2")
+    # The source cannot complete the first update from the table, because the row has changed again.
+    db.sql("BEGIN; UPDATE embedded SET n = 1 WHERE id = 2; UPDATE embedded SET n = 2 WHERE id = 2; COMMIT")
     sink = json.loads((EXAMPLE / "sink.json").read_text())["config"] | db.sink_config()
     worker.put("early-sink", sink | {"topics": topic, "table.name.format": "embedded_copy"})
     stage.expect_log(f"offset 0 of topic {topic} updates a part of a missing row")
