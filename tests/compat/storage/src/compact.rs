@@ -179,6 +179,7 @@ async fn clean(logs: &Path, round: &str) -> Result<()> {
         first_uncleanable: Offset(numbers[1]),
         clean_bytes: 0,
         cleanable_bytes: 0,
+        copied_to: None,
     };
     let settings = CleanerSettings {
         map: MapLimits { bytes_max: 1 << 20, load_factor: 0.9 },
