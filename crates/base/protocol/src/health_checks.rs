@@ -132,7 +132,7 @@ checks! {
     SLOW_FOLLOWER = "slow-follower", [Warning], "docs/operate/replication.md",
         "A follower has held producers back for 30 s, and has not caught up since.";
     SLOW_FSYNC = "slow-fsync", [Warning], "docs/operate/durability.md",
-        "For 30 s, records have waited longer than a second for their fsync.";
+        "For 30 s, every fsync that records wait for has taken longer than 100 ms.";
     DEAD_LETTERS_DROPPED = "dead-letters-dropped", [Warning], "docs/operate/queues.md",
         "In the last ten minutes, a share group has given up on records without copying them to \
          its dead-letter topic.";

@@ -13,11 +13,14 @@ const QUEUED_MS_MIN: u64 = 10;
 const SHORT_MS: u64 = 150;
 /// The limit falls after a sync that was longer than this.
 const LONG_MS: u64 = 300;
-/// A sync is late if it ends more than this time after its request.
-const LATE_MS: u64 = 1_000;
-/// The time for which syncs must be late before the disk counts as too slow.
+/// A sync is late if it ends more than this time after its request. Producers can wait much longer,
+/// because a connection starts only a limited number of requests, and the others wait in its socket.
+const LATE_MS: u64 = 100;
+/// The time for which all syncs must be late before the disk counts as too slow.
 const PATIENCE_MS: u64 = 30_000;
-/// The time without a late sync after which the earlier ones are forgotten.
+/// The longest time without a waiting sync that does not end a series of late syncs.
+const GAP_MS_MAX: u64 = 1_000;
+/// The time after the last late sync for which a disk without further syncs counts as too slow.
 const CALM_MS: u64 = 10_000;
 
 /// The recent syncs of one log directory.
@@ -51,10 +54,9 @@ impl SyncLoad {
     /// if it rises, and 0 if it falls.
     pub fn on_synced(&mut self, times: SyncTimes) -> usize {
         let SyncTimes { requested_ms, begun_ms, ended_ms } = times;
-        if ended_ms - requested_ms > LATE_MS {
-            let series = self.late_ms.filter(|(_, last_ms)| requested_ms <= last_ms + CALM_MS);
-            self.late_ms = Some((series.map_or(ended_ms, |(first_ms, _)| first_ms), ended_ms));
-        }
+        let series = self.late_ms.filter(|(_, last_ms)| requested_ms <= last_ms + GAP_MS_MAX);
+        let first_ms = series.map_or(ended_ms, |(first_ms, _)| first_ms);
+        self.late_ms = (ended_ms - requested_ms > LATE_MS).then_some((first_ms, ended_ms));
         let before = self.limit;
         let duration_ms = ended_ms - begun_ms;
         if duration_ms > LONG_MS {
@@ -65,8 +67,8 @@ impl SyncLoad {
         1 + self.limit - before
     }
 
-    /// Returns whether syncs have been late again and again for half a minute. One long pause of the
-    /// disk does not count.
+    /// Returns whether syncs have been waiting for half a minute, and each of them was late. One
+    /// long pause of the disk does not count.
     pub fn is_too_slow(&self, now_ms: u64) -> bool {
         self.late_ms.is_some_and(|(first_ms, last_ms)| {
             last_ms >= first_ms + PATIENCE_MS && now_ms <= last_ms + CALM_MS
@@ -105,6 +107,22 @@ mod tests {
             load.on_synced(SyncTimes { requested_ms: 0, begun_ms: 50, ended_ms: 50 + duration_ms })
         };
         assert_eq!([1, 1, 400, 400, 400].map(&mut sync), [2, 2, 0, 0, 1]);
+    }
+
+    #[test]
+    fn a_disk_is_too_slow_only_if_it_is_always_busy_and_always_late() {
+        let is_too_slow = |interval_ms: usize, duration_ms: fn(u64) -> u64| {
+            let mut load = SyncLoad::default();
+            for requested_ms in (0..40_000).step_by(interval_ms) {
+                let ended_ms = requested_ms + duration_ms(requested_ms);
+                load.on_synced(SyncTimes { requested_ms, begun_ms: requested_ms, ended_ms });
+            }
+            load.is_too_slow(40_000)
+        };
+        assert!(is_too_slow(10, |_| 500));
+        assert!(!is_too_slow(10, |_| 50));
+        assert!(!is_too_slow(5_000, |_| 500));
+        assert!(!is_too_slow(10, |at_ms| if at_ms == 20_000 { 5 } else { 500 }));
     }
 
     #[test]

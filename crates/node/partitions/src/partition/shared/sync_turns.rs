@@ -52,8 +52,8 @@ impl SyncTurns {
             check: health_checks::SLOW_FSYNC,
             is_critical: false,
             message: format!(
-                "For 30 s, records in log directory {path} on broker {broker} have waited longer \
-                 than a second for their fsync."
+                "For 30 s, every fsync that records wait for has taken longer than 100 ms in log \
+                 directory {path} on broker {broker}."
             ),
             next_step: "Use a faster disk, or write to fewer partitions. A partition with two \
                         in-sync replicas needs no fsync, unless `flush.messages` is set."
