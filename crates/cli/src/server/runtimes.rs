@@ -12,6 +12,10 @@ use std::{env, io, thread};
 
 use tokio::runtime::{Builder, Handle, Runtime};
 
+/// Each slow disk can occupy about 250 threads, and a runtime without a free thread cannot replace
+/// a blocked worker. Threads start only when they are needed.
+const BLOCKING_THREADS_MAX: usize = 4096;
+
 /// The runtimes that a node is given, besides the one on which it starts.
 #[derive(Debug)]
 pub(crate) struct Handles {
@@ -40,11 +44,13 @@ impl Runtimes {
             configured.or_else(|| thread::available_parallelism().ok()).map_or(1, usize::from);
         let for_data = |name| {
             let mut builder = Builder::new_multi_thread();
+            builder.max_blocking_threads(BLOCKING_THREADS_MAX);
             builder.worker_threads(count + 1).thread_name(name).enable_all().build()
         };
         let (data, bulk) = (for_data("klamm-data")?, for_data("klamm-bulk")?);
         let control = Builder::new_multi_thread()
             .worker_threads(1)
+            .max_blocking_threads(BLOCKING_THREADS_MAX)
             .thread_name("klamm-control")
             .enable_all()
             .build()?;
