@@ -4,8 +4,8 @@
 //! three methods in order:
 //! 1. If the batch's checksum matches for a different length, the batch ends after that length.
 //! 2. If the length field points at a valid batch or at the end of the scan, the length is trusted.
-//! 3. Otherwise the scan searches byte by byte for a batch that matches its checksum. A value in the
-//!    damaged batch may contain such batches too, so the search compares the nearby candidates.
+//! 3. Otherwise the scan searches byte by byte for a batch that matches its checksum. A value in
+//!    the damaged batch may contain such batches too, so the search compares the nearby candidates.
 //!
 //! This module does not detect damage in the records of a batch whose header is intact. A scan over
 //! headers returns such a batch like any other.
@@ -138,16 +138,17 @@ impl Scan {
         let (mut position, mut lowest) = (first, (Offset(i64::MAX), first));
         let (mut next_offset, mut is_ascending) = (self.next_offset, true);
         while position < limit {
-            let batch = match self.batch_at(position).await {
-                Ok(batch) => batch,
-                Err(ScanError::Corrupt { .. }) => {
+            // A value may end in the middle of a batch, whose length would then skip real batches.
+            let batch = match self.sound_batch_at(position).await {
+                Ok(Some(batch)) => batch,
+                Ok(None) => {
                     position = self.search(position + 1, limit).await.unwrap_or(limit);
                     continue;
                 }
                 // The bad sector may be in a batch that the caller does not need.
-                Err(ScanError::Disk(_)) => break,
+                Err(_) => break,
             };
-            if batch.base_offset() <= lowest.0 && self.check(&batch).await?.is_ok() {
+            if batch.base_offset() <= lowest.0 {
                 lowest = (batch.base_offset(), position);
             }
             is_ascending &= next_offset <= batch.base_offset();

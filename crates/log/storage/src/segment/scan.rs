@@ -406,9 +406,14 @@ impl Scan {
 
     /// Returns whether a batch with a valid header and a matching checksum starts at `position`.
     pub(super) async fn is_sound_at(&mut self, position: u64) -> Result<bool, DiskError> {
+        Ok(self.sound_batch_at(position).await?.is_some())
+    }
+
+    /// Returns the batch at `position`, if it has a valid header and a matching checksum.
+    pub(super) async fn sound_batch_at(&mut self, position: u64) -> Result<Option<BatchAt>, DiskError> {
         match self.batch_at(position).await {
-            Ok(batch) => Ok(self.check(&batch).await?.is_ok()),
-            Err(ScanError::Corrupt { .. }) => Ok(false),
+            Ok(batch) => Ok(self.check(&batch).await?.is_ok().then_some(batch)),
+            Err(ScanError::Corrupt { .. }) => Ok(None),
             Err(ScanError::Disk(error)) => Err(error),
         }
     }

@@ -70,7 +70,8 @@ fn a_length_that_has_shrunk_uncovers_no_batch_in_a_value() {
 #[test]
 fn a_lost_header_uncovers_no_batch_in_a_value() {
     let apart = [embedded(&[1000]), vec![1; 9], embedded(&[1001, 1002])].concat();
-    for value in [embedded(&[1000, 1001]), embedded(&[2]), embedded(&[3]), apart] {
+    let cut = [embedded(&[1000]), batch_of(1001, None, &[1; 100])[..70].to_vec()].concat();
+    for value in [embedded(&[1000, 1001]), embedded(&[2]), embedded(&[3]), apart, cut] {
         check(&value, 4, |bytes| bytes[..BatchHeader::SIZE].fill(0), "a lost header");
     }
 }
