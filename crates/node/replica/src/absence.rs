@@ -40,10 +40,15 @@ use protocol::time::Now;
 
 use crate::{Context, Effect, LeaderAnswer, LeaderData, Partition, ReplicaRegistration};
 
-/// The time for which a full copy of the log may stall without being restarted, even if
-/// `delete.retention.ms` is shorter. Otherwise a copy could never finish on a topic with a very
-/// short tombstone retention.
-const STALL_MS_MAX: u64 = 3_600_000;
+/// The time for which a full copy of the log may stall even if `delete.retention.ms` is shorter.
+/// Otherwise a copy could never finish on a topic with a very short tombstone retention.
+const STALL_MS_MIN: u64 = 30_000;
+
+/// Returns the time without progress after which a full copy starts over. The leader keeps the
+/// tombstones for a silent follower just as long.
+pub(crate) fn stall_limit_ms(delete_retention_ms: u64) -> u64 {
+    delete_retention_ms.max(STALL_MS_MIN)
+}
 
 /// The last time at which a follower had all committed records. The time decides whether the
 /// follower may have missed tombstones that the leader has since removed.
@@ -179,14 +184,14 @@ impl Progress {
         }
     }
 
-    /// Records the leader epoch of a response. Only the previous leader has kept tombstones for a full
-    /// copy, so in a new epoch, an old copy counts as an absence since its beginning.
+    /// Records the leader epoch of a response. Only the previous leader has kept tombstones for a
+    /// full copy, so in a new epoch, an old copy counts as an absence since its beginning.
     fn on_leader_epoch(&mut self, current: LeaderEpoch, retention_ms: i64, now: Now) {
         if let Self::Copying { begun_at, epoch, .. } = self
             && std::mem::replace(epoch, current) != current
         {
             let absence = Self::Since { complete_at: *begun_at, goal: None };
-            if absence.is_longer_than(retention_ms.max(STALL_MS_MAX.cast_signed()), now) {
+            if absence.is_longer_than(retention_ms, now) {
                 *self = absence;
             }
         }
@@ -226,7 +231,7 @@ impl Progress {
         let (then, limit_ms) = match *self {
             Self::Unknown => return false,
             Self::Since { complete_at, .. } => (complete_at, retention_ms),
-            Self::Copying { advanced_at, .. } => (advanced_at, retention_ms.max(STALL_MS_MAX)),
+            Self::Copying { advanced_at, .. } => (advanced_at, stall_limit_ms(retention_ms)),
         };
         let monotonic_ms = now.monotonic_ms.saturating_sub(then.monotonic_ms);
         monotonic_ms.max(now.wall_ms.abs_diff(then.wall_ms)) >= limit_ms
@@ -308,7 +313,8 @@ mod tests {
         let absence = COPYING;
         assert_eq!(overdue_at(absence, 1), None);
         assert!(absence.is_longer_than(DAY_MS, hour(24)));
-        assert!(!absence.is_longer_than(0, Now { monotonic_ms: 60_000, wall_ms: 60_000 }));
+        assert!(!absence.is_longer_than(0, Now { monotonic_ms: 29_000, wall_ms: 29_000 }));
+        assert!(absence.is_longer_than(0, Now { monotonic_ms: 30_000, wall_ms: 30_000 }));
     }
 
     #[test]
@@ -322,6 +328,9 @@ mod tests {
             }
             assert_eq!(absence.is_longer_than(DAY_MS, hour(30)), must_restart);
         }
+        let (mut absence, now) = (COPYING, Now { monotonic_ms: 20_000, wall_ms: 20_000 });
+        absence.on_leader_epoch(LeaderEpoch(1), 15_000, now);
+        assert!(absence.is_longer_than(15_000, now));
     }
 
     #[test]

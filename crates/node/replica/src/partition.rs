@@ -568,13 +568,12 @@ impl Partition {
         Ok(self.leader()?.low_watermark(context))
     }
 
-    /// Returns the offset from which this leader must keep expired tombstones and transaction markers
-    /// for its followers. A follower that has been silent for `delete_retention_ms` does not count,
-    /// because it copies the log again. Returns `None` if no follower counts.
+    /// Returns the offset from which this leader must keep expired tombstones and transaction
+    /// markers for its followers. A follower that has been silent for so long that it copies the
+    /// log again does not count. Returns `None` if no follower counts.
     pub fn copied_to(&self, context: &Context<'_>, delete_retention_ms: u64) -> Option<Offset> {
-        self.leader()
-            .ok()?
-            .lowest_end_since(context.now.monotonic_ms.saturating_sub(delete_retention_ms))
+        let limit_ms = crate::absence::stall_limit_ms(delete_retention_ms);
+        self.leader().ok()?.lowest_end_since(context.now.monotonic_ms.saturating_sub(limit_ms))
     }
 
     /// Returns the next fetch to send to the leader. Returns `None` if this broker does not follow

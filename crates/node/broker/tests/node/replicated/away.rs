@@ -230,8 +230,8 @@ async fn a_deleted_key_does_not_come_back_with_a_log_that_was_last_written_days_
     cluster.stop().await;
 }
 
-/// Returns a cluster, and a broker that copies its partition slowly. That broker has the value of the
-/// key `secret`, but not yet its tombstone, which has expired.
+/// Returns a cluster, and a broker that copies its partition slowly. That broker has the value of
+/// the key `secret`, but not yet its tombstone, which has expired.
 async fn with_slow_copy() -> (Cluster, Node) {
     let (cluster, id) = without_one(CLEANING, 0).await;
     for (name, value) in [
@@ -259,11 +259,9 @@ async fn with_slow_copy() -> (Cluster, Node) {
     (cluster, follower)
 }
 
-/// Returns the number of replicas that have the key `secret` some time after the slow copy.
-async fn revived_count(delete_retention_ms: &str) -> usize {
+#[tokio::test(start_paused = true)]
+async fn a_tombstone_stays_until_a_slow_copy_has_it() {
     let (mut cluster, follower) = with_slow_copy().await;
-    let topic = ConfigResource::topic("t");
-    configure(&cluster, topic, "delete.retention.ms", Some(delete_retention_ms)).await;
     let begin = Instant::now();
     while cluster.registered().1.len() < 3 {
         append_keyed(&cluster.brokers[cluster.leader()], "other", &"y".repeat(10_000)).await;
@@ -275,18 +273,10 @@ async fn revived_count(delete_retention_ms: &str) -> usize {
         append_keyed(&cluster.brokers[cluster.leader()], "other", &"y".repeat(10_000)).await;
         pass(10 * SECOND).await;
     }
-    let mut count = 0;
     for node in &cluster.brokers {
-        count += usize::from(has(node, "secret").await);
+        assert!(!has(node, "secret").await, "broker {}", node.context.identity.node_id);
     }
     cluster.stop().await;
-    count
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_tombstone_stays_until_a_slow_copy_has_it_unless_the_topic_keeps_none() {
-    assert_eq!(revived_count("20000").await, 0);
-    assert_eq!(revived_count("0").await, 1);
 }
 
 /// Appends a record in a transaction of producer 7.
