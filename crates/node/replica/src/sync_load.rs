@@ -2,9 +2,9 @@
 //! disk is too slow for them.
 //!
 //! A network disk serves many fsyncs in the time of one, so a higher limit shortens the queue. On a
-//! disk that serves one fsync at a time, a higher limit only moves the queue to the device, ahead of
-//! the metadata log and of the probe that tells a busy disk from a hanging disk. The duration of the
-//! fsyncs tells the two apart, so the limit rises only while they stay short.
+//! disk that serves one fsync at a time, a higher limit only moves the queue to the device, ahead
+//! of the metadata log and of the probe that tells a busy disk from a hanging disk. The duration of
+//! the fsyncs tells the two apart, so the limit rises only while they stay short.
 
 const LIMIT_MAX: usize = 128;
 /// The wait for a turn from which a higher limit is worth its threads.
@@ -14,7 +14,8 @@ const SHORT_MS: u64 = 150;
 /// The limit falls after a sync that was longer than this.
 const LONG_MS: u64 = 300;
 /// A sync is late if it ends more than this time after its request. Producers can wait much longer,
-/// because a connection starts only a limited number of requests, and the others wait in its socket.
+/// because a connection starts only a limited number of requests, and the others wait in its
+/// socket.
 const LATE_MS: u64 = 100;
 /// The time for which all syncs must be late before the disk counts as too slow.
 const PATIENCE_MS: u64 = 30_000;

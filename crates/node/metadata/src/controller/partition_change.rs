@@ -8,9 +8,9 @@
 //! - If ELR is disabled, the last member of the ISR stays in the ISR while its broker is down.
 //! - A replica whose log is gone leaves the ELR at the latest when another replica becomes leader,
 //!   because its broker then starts a new log.
-//! - A reassignment to one replica deletes the other copies only after the leader has confirmed that
-//!   this replica has synced the committed records. Kafka completes it at once, so that a power
-//!   failure of that one broker loses them.
+//! - A reassignment to one replica deletes the other copies only after the leader has confirmed
+//!   that this replica has synced the committed records. Kafka completes it at once, so that a
+//!   power failure of that one broker loses them.
 
 use std::collections::BTreeSet;
 
@@ -256,8 +256,8 @@ impl PartitionChange<'_> {
         }
     }
 
-    /// Returns the only target of the reassignment, if its sync is awaited. A broker of Apache Kafka
-    /// neither syncs nor confirms, so nothing waits if the target or the leader is one.
+    /// Returns the only target of the reassignment, if its sync is awaited. A broker of Apache
+    /// Kafka neither syncs nor confirms, so nothing waits if the target or the leader is one.
     fn awaited_target(&self) -> Option<i32> {
         mutant!(reassignments_leave_an_unsynced_copy { return None });
         let target = sole_target(&self.target_replicas, &self.target_removing)?;

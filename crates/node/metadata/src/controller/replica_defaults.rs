@@ -84,7 +84,9 @@ impl<'a> Controller<'a> {
     /// Returns the replication factor that the request or a node's configuration names for a topic,
     /// or `None` if the controller chooses the factor.
     pub(super) fn named_factor(&self, topic: &CreatableTopic<'_>) -> Option<i16> {
-        protocol::mutant!(new_topics_get_one_replica { return Some(topic.replication_factor.max(1)) });
+        protocol::mutant!(new_topics_get_one_replica {
+            return Some(topic.replication_factor.max(1));
+        });
         if topic.configs.iter().any(|config| config.name == AUTOMATIC_REPLICAS) {
             return None;
         }

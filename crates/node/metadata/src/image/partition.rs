@@ -244,8 +244,8 @@ fn pair_directories(
     Ok(directories.to_vec())
 }
 
-/// Returns the only one of `replicas` that is left without `removing`. Returns `None` if several are
-/// left, or if nothing is removed.
+/// Returns the only one of `replicas` that is left without `removing`. Returns `None` if several
+/// are left, or if nothing is removed.
 pub(crate) fn sole_target(replicas: &[i32], removing: &[i32]) -> Option<i32> {
     let mut kept = replicas.iter().copied().filter(|replica| !removing.contains(replica));
     kept.next().filter(|_| !removing.is_empty() && kept.next().is_none())

@@ -3,7 +3,8 @@
 //! - An append brings the number of unsynced records to `flush.messages`. The append is then
 //!   acknowledged and becomes visible only after the fsync, as in Kafka.
 //! - The leader is the only member of the ISR or the only target of a reassignment, and no flush
-//!   key is set. The high watermark then waits for the fsync, but the response to `acks=1` does not.
+//!   key is set. The high watermark then waits for the fsync, but the response to `acks=1` does
+//!   not.
 //! - A follower may not report its log end to the leader before an fsync.
 //!
 //! Flushes that no request waits for are in `upkeep`.

@@ -14,8 +14,8 @@
 //! The leader confirms an announcement by proposing the ISR that it already has. Kafka's controller
 //! announces nothing, so a new preferred leader also counts as the sign of an election.
 //!
-//! A reassignment to one member of the ISR waits for a confirmation too, which the leader sends only
-//! when that replica has synced the committed records.
+//! A reassignment to one member of the ISR waits for a confirmation too, which the leader sends
+//! only when that replica has synced the committed records.
 //!
 //! Invariant: while a change is ahead, a replica joins the ISR only if that replica and all members
 //! have every acknowledged record.

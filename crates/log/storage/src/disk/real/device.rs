@@ -8,8 +8,8 @@
 //! Invariants:
 //! - At most [`OFF_WORKER_MAX`] operations of each [`Kind`] per device run off the workers at a
 //!   time, or [`FILE_SYNCS_MAX`] fsyncs of files. Further operations wait for a permit without
-//!   occupying a thread. The runtime has a limited number of blocking threads, and could not replace
-//!   a worker if all of them were in use.
+//!   occupying a thread. The runtime has a limited number of blocking threads, and could not
+//!   replace a worker if all of them were in use.
 //! - On a dedicated thread, every operation runs inline. The code that spawns such threads limits
 //!   their number.
 //! - Only the operations of requests (see [`Caller`]) can mark the device as slow.

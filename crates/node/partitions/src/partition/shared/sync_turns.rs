@@ -1,5 +1,5 @@
-//! Limits the number of partitions of a log directory that sync their records at a time, and reports
-//! a disk that is too slow for them. [`SyncLoad`] has the rules.
+//! Limits the number of partitions of a log directory that sync their records at a time, and
+//! reports a disk that is too slow for them. [`SyncLoad`] has the rules.
 
 use std::sync::Mutex;
 
