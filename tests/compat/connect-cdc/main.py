@@ -1,7 +1,7 @@
 """Change data capture from PostgreSQL: run connect-cdc KLAMM SCRATCH [long | debezium | CHECK]...
 
-Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication, values,
-and incremental snapshots.
+Without an argument: the records against the digests of Debezium's, bad input, drops, losses, the publication,
+deletion, values, and incremental snapshots.
 `long`: the deliberate differences from Debezium, failures of the server, and exactly-once delivery under kills.
 `debezium`: the records against a running Debezium, and the takeover in both directions.
 `recent`: features of PostgreSQL 18, which comes from `POSTGRES_BIN` or micromamba.
@@ -12,6 +12,7 @@ import sys
 from pathlib import Path
 
 import bad_input
+import deletion
 import differences
 import drops
 import incremental
@@ -33,6 +34,7 @@ CHECKS = {
     "bad-input": bad_input.check,
     "incremental": incremental.check,
     "publishing": publishing.check,
+    "deletion": deletion.check,
     "values": values.check,
     "stalls": stalls.check,
     "snapshot-speed": incremental.measure,
@@ -52,7 +54,7 @@ def main(klamm: str, folder: str, *arguments: str) -> None:
     scratch = Path(folder)
     names = [name for argument in arguments for name in GROUPS.get(argument, [argument])]
     with Cluster(klamm, scratch, 1) as cluster, Postgres(scratch, password="it's secret", tls=True) as postgres:
-        for name in names or ["records", "bad-input", "drops", "losses", "publishing", "values", "incremental", "stalls"]:
+        for name in names or ["records", "bad-input", "drops", "losses", "publishing", "deletion", "values", "incremental", "stalls"]:
             CHECKS[name](Servers(klamm, scratch, cluster.bootstrap, postgres))
             print(f"{name}: ok", flush=True)
 

@@ -291,6 +291,20 @@ impl Producer {
         self.shared.lock().failures.take_first()
     }
 
+    /// Closes the producer at once, and fails its incomplete records without logging a warning. A
+    /// record whose request has been sent may still be written.
+    ///
+    /// ```no_run
+    /// # fn example(producer: klamm_client::Producer) {
+    /// producer.discard();
+    /// # }
+    /// ```
+    pub fn discard(&self) {
+        self.shared.lock().is_discarding = true;
+        self.tasks.sender.abort();
+        self.shared.close();
+    }
+
     /// The number of partitions of a topic. As in [`send`](Self::send), this waits for the topic
     /// for at most `max.block.ms`, and a broker may create it.
     ///

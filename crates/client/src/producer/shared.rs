@@ -46,6 +46,8 @@ pub(super) struct State {
     pub(super) topics: BTreeMap<Arc<str>, TopicState>,
     pub(super) counts: Counts,
     pub(super) failures: Failures,
+    /// Whether the application has given up the incomplete records, so their loss is no surprise.
+    pub(super) is_discarding: bool,
     pub(super) on_warning: Arc<dyn Fn(&str) + Send + Sync>,
 }
 
@@ -78,6 +80,7 @@ impl Shared {
             topics: BTreeMap::new(),
             counts: Counts::default(),
             failures: Failures::default(),
+            is_discarding: false,
             on_warning: Arc::new(|warning| tracing::warn!("{warning}")),
         };
         Self {
@@ -212,7 +215,7 @@ impl Shared {
         let Some(error) = failures().next().map(|failure| failure.error) else { return };
         let count: usize = failures().map(|failure| failure.records.len()).sum();
         self.lock().counts.failed_record_count += count as u64;
-        if self.settings.transactional_id.is_none() {
+        if self.settings.transactional_id.is_none() && !self.lock().is_discarding {
             tracing::warn!("Failed to send {count} record(s): {error}");
         }
     }

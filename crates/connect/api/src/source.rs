@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use serde::{Deserialize, Serialize};
 
 use crate::data::{Text, Value};
 use crate::{ConfigMap, Connector, FileAccess, Record, Result};
@@ -46,6 +47,31 @@ pub trait SourceConnector: Connector {
     ) -> Result<bool> {
         Ok(false)
     }
+
+    /// The resources that would stay in the source system if the connector were deleted.
+    async fn resources(&self, _config: &ConfigMap) -> Result<Vec<Resource>> {
+        Ok(Vec::new())
+    }
+
+    /// Removes one of the [`Self::resources`]. Called only after the tasks have stopped.
+    async fn drop_resource(&self, _config: &ConfigMap, _resource: &Resource) -> Result<()> {
+        Ok(())
+    }
+}
+
+/// An object that a connector needs in the source system, such as a replication slot.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Resource {
+    /// Equal for all connectors that use this object, and only for them.
+    pub id: String,
+    /// The term for the object in the source system, in lower case.
+    pub kind: String,
+    /// The object's name in the source system.
+    pub name: String,
+    /// The statement with which an operator can remove the object.
+    pub statement: String,
+    /// The ids of other objects whose users may need this one too.
+    pub related: Vec<String>,
 }
 
 /// Reads a part of a source. After the worker has dropped the future of a call, it calls only

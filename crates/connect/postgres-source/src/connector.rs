@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use connect_api::config::KeyError;
-use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceTask};
+use connect_api::source::{OffsetMap, Resource, SourceConnector, SourceContext, SourceTask};
 use connect_api::{ConfigMap, Connector, Error, Result, async_trait};
 
 use crate::config::{Settings, SnapshotMode, keys};
 use crate::incremental;
 use crate::position::Position;
-use crate::server::ServerStatus;
+use crate::server::{ServerStatus, failure, resources};
 use crate::task::PostgresTask;
 
 pub(crate) struct PostgresConnector;
@@ -68,6 +68,14 @@ impl SourceConnector for PostgresConnector {
             Position::from_offset(offset)?;
         }
         Ok(true)
+    }
+
+    async fn resources(&self, config: &ConfigMap) -> Result<Vec<Resource>> {
+        resources::list(&Settings::read(config)?).await.map_err(failure)
+    }
+
+    async fn drop_resource(&self, config: &ConfigMap, resource: &Resource) -> Result<()> {
+        resources::remove(&Settings::read(config)?, resource).await.map_err(failure)
     }
 }
 

@@ -95,6 +95,13 @@ impl Session {
     }
 }
 
+impl Drop for Session {
+    /// Any record that is still queued belongs to a write that was canceled or has failed.
+    fn drop(&mut self) {
+        self.producer.get_mut().discard();
+    }
+}
+
 impl Drop for Write<'_> {
     fn drop(&mut self) {
         if !self.is_complete {

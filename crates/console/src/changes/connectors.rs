@@ -1,6 +1,7 @@
 //! Pausing, stopping, resuming, restarting and deleting connectors, and resetting their offsets.
 
 use client::admin::AclOperation;
+use inspection::connector_resources::{DROP_WARNING, Resources, slot_name};
 use rest::{Method, path_segment};
 use serde::Deserialize;
 use terminal::words::quote;
@@ -50,18 +51,43 @@ pub(super) async fn control(caller: &Caller, name: String, action: Action) -> Re
     Ok(preview.executed_by(async move { connect.send(method, &path).await.map(drop) }))
 }
 
-pub(super) async fn delete(caller: &Caller, name: String) -> Result<Plan> {
+/// With `drops_slot`, this also drops the resources that only a PostgreSQL source uses.
+pub(super) async fn delete(caller: &Caller, name: String, drops_slot: bool) -> Result<Plan> {
     let connect = caller.connect(AclOperation::Alter).await?;
     let class = find(&connect, &name).await?.class.unwrap_or_default();
-    let rows = vec![Difference::removed("Connector", &name), Difference::removed("Class", class)];
-    let command = format!("klamm connectors delete --url {} {}", quote(&connect.url), quote(&name));
-    let mut preview = Preview::new(format!("Delete connector {name}"), rows, command);
-    let warning = "The connector's configuration is deleted. Its offsets, its topics and what it \
-                   has created in the other system stay. A replication slot that stays in \
-                   PostgreSQL keeps the database's log from being deleted.";
-    preview.mark_destructive(&name, warning);
     let path = format!("/connectors/{}", path_segment(&name));
-    Ok(preview.executed_by(async move { connect.send(Method::DELETE, &path).await.map(drop) }))
+    let config = connect.send(Method::GET, &format!("{path}/config")).await?;
+    let mut resources = Resources::default();
+    if let Some(slot) = slot_name(&config) {
+        let listing = connect.send_slow(Method::GET, &format!("{path}/resources")).await;
+        resources = Resources::new(slot, listing.map_err(|error| error.to_string()));
+    }
+    let mut rows = vec![Difference::removed("Connector", &name), Difference::removed("Class", class)];
+    let mut request = None;
+    if drops_slot {
+        request = resources.drop_request().map_err(ApiError::conflict)?;
+        let dropped = resources.exclusive();
+        rows.extend(dropped.map(|it| Difference::removed(format!("Its {}", it.kind), &it.name)));
+    }
+    let option = if drops_slot { " --drop-slot" } else { "" };
+    let command =
+        format!("klamm connectors delete{option} --url {} {}", quote(&connect.url), quote(&name));
+    let mut preview = Preview::new(format!("Delete connector {name}"), rows, command);
+    let warning = "The connector's configuration is deleted. Its offsets, its topics and the data \
+                   that it has written stay.";
+    preview.mark_destructive(&name, warning);
+    preview.warnings.extend(request.as_ref().map(|_| DROP_WARNING.to_owned()));
+    preview.warnings.extend(resources.notices(drops_slot));
+    Ok(preview.executed_by(async move {
+        if let Some(request) = request {
+            connect.send(Method::PUT, &format!("{path}/stop")).await?;
+            let path = format!("{path}/resources/drop");
+            connect.send_json(Method::POST, &path, request).await.map_err(|error| {
+                ApiError::conflict(format!("the connector was stopped, but not deleted: {error}"))
+            })?;
+        }
+        connect.send(Method::DELETE, &path).await.map(drop)
+    }))
 }
 
 pub(super) async fn reset_offsets(caller: &Caller, name: String) -> Result<Plan> {

@@ -50,7 +50,7 @@ pub(crate) enum Change {
     Connector { name: String, action: connectors::Action },
     CreateConnector(connector_configs::Edit),
     EditConnector(connector_configs::Edit),
-    DeleteConnector { name: String },
+    DeleteConnector { name: String, #[serde(default, rename = "dropsSlot")] drops_slot: bool },
     ResetConnectorOffsets { name: String },
     RegisterSchema(schemas::Registration),
     DeleteSchema { subject: String, version: Option<u32> },
@@ -78,7 +78,7 @@ impl Change {
             Self::Connector { name, action } => connectors::control(caller, name, action).await,
             Self::CreateConnector(edit) => connector_configs::create(caller, edit).await,
             Self::EditConnector(edit) => connector_configs::edit(caller, edit).await,
-            Self::DeleteConnector { name } => connectors::delete(caller, name).await,
+            Self::DeleteConnector { name, drops_slot } => connectors::delete(caller, name, drops_slot).await,
             Self::ResetConnectorOffsets { name } => connectors::reset_offsets(caller, name).await,
             Self::RegisterSchema(registration) => schemas::register(caller, registration).await,
             Self::DeleteSchema { subject, version } => {

@@ -2,7 +2,7 @@
 
 import { hasFailed } from "../components/connector.js";
 import { field } from "../components/dialog.js";
-import { pairsOf, select, textInput } from "../components/form.js";
+import { checkbox, pairsOf, select, textInput } from "../components/form.js";
 import { get, post } from "../lib/api.js";
 import { h, plain } from "../lib/dom.js";
 import { navigate } from "../lib/router.js";
@@ -22,10 +22,6 @@ export function connectorButtons(connector) {
   const control = (/** @type {string} */ label, /** @type {string} */ action, key = label) =>
     changeButton(label, () => ({ request: () => ({ kind: "connector", name, action }) }), { key });
   const reset = () => ({ request: () => ({ kind: "resetConnectorOffsets", name }) });
-  const deletion = () => ({
-    request: () => ({ kind: "deleteConnector", name }),
-    onApplied: () => navigate("/connectors"),
-  });
   return [
     session.canReadRecords && loadingChangeButton("Edit", () => edit(name)),
     ["PAUSED", "STOPPED"].includes(status.state)
@@ -34,8 +30,19 @@ export function connectorButtons(connector) {
     status.state === "STOPPED" ? changeButton("Reset offsets", reset) : control("Stop", "stop"),
     control("Restart", "restart"),
     hasFailed(connector) && control("Restart failed", "restartFailed"),
-    changeButton("Delete", deletion, { class: "danger" }),
+    changeButton("Delete", () => deletion(connector), { class: "danger" }),
   ];
+}
+
+/** @param {import("../components/connector.js").Connector} connector */
+function deletion({ name, class: plugin }) {
+  const slot = checkbox("Also drop the replication slot, and a publication that only it uses");
+  const isPostgresSource = /(^|\.)Postgres(Connector)?$/.test(plugin ?? "");
+  return {
+    fields: isPostgresSource && slot.element,
+    request: () => ({ kind: "deleteConnector", name, dropsSlot: slot.input.checked }),
+    onApplied: () => navigate("/connectors"),
+  };
 }
 
 async function creation() {

@@ -13,6 +13,7 @@
 
 pub mod administration;
 pub mod balancer;
+pub mod connector_resources;
 pub mod connector_secrets;
 pub mod coordinator_log;
 pub mod failure;

@@ -38,9 +38,17 @@ pub fn is_interactive() -> bool {
 /// # Errors
 /// When the answer is not yes.
 pub fn ask_to_continue() -> Result<()> {
-    write!(io::stderr(), "Continue? [y/N] ")?;
+    ensure!(ask("Continue?")?, "cancelled");
+    Ok(())
+}
+
+/// Asks the person at the terminal a question, and returns whether the answer is yes.
+///
+/// # Errors
+/// When the terminal cannot be read or written.
+pub fn ask(question: &str) -> Result<bool> {
+    write!(io::stderr(), "{question} [y/N] ")?;
     let mut answer = String::new();
     io::stdin().read_line(&mut answer).context("read the answer")?;
-    ensure!(matches!(&*answer.trim().to_lowercase(), "y" | "yes"), "cancelled");
-    Ok(())
+    Ok(matches!(&*answer.trim().to_lowercase(), "y" | "yes"))
 }

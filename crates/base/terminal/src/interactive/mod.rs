@@ -15,7 +15,7 @@ use rustix::termios::tcgetwinsize;
 
 use crate::style::Style;
 
-pub use confirmation::{YES, ask_to_continue, confirm, is_interactive};
+pub use confirmation::{YES, ask, ask_to_continue, confirm, is_interactive};
 pub use progress::{Progress, Unit, aside};
 pub use screen::Screen;
 

@@ -1,4 +1,4 @@
-//! `klamm connectors restart`, `pause`, `resume`, `stop` and `delete`.
+//! `klamm connectors restart`, `pause`, `resume` and `stop`.
 
 use std::process::ExitCode;
 
@@ -24,8 +24,6 @@ pub(crate) const PAUSE: Control =
 pub(crate) const RESUME: Control = control("Resumes paused or stopped connectors.");
 pub(crate) const STOP: Control =
     control("Stops connectors and removes their tasks. Their offsets can then be changed.");
-pub(crate) const DELETE: Control =
-    control("Deletes connectors. Their offsets remain, for a new connector of the same name.");
 
 const fn control(about: &'static str) -> Control {
     Control { about, options: const { options![] }, operand: "CONNECTOR..." }
@@ -55,10 +53,6 @@ pub(crate) fn resume(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 pub(crate) fn stop(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&STOP, call, out, for_each(Method::PUT, "/stop", "stop requested"))
-}
-
-pub(crate) fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    session::run(&DELETE, call, out, for_each(Method::DELETE, "", "deleted"))
 }
 
 /// A command that sends the same request for each named connector, until one fails.

@@ -173,8 +173,8 @@ pub(super) const COMMANDS: &[Command] = &[
         words: &["connectors", "delete"],
         tool: "kafka-connectors-delete",
         about: "Delete connectors.",
-        grammar: connectors::lifecycle::DELETE.grammar(),
-        run: connectors::lifecycle::delete,
+        grammar: connectors::delete::CONTROL.grammar(),
+        run: connectors::delete::run,
     },
     optional! {
         feature: "connect",

@@ -66,6 +66,7 @@ final class Requests {
             case "fence_producers" -> queries.fenceProducers(request.config(), arguments.get("task_count").asInt());
             case "offsets" -> queries.offsets(request.config());
             case "modify_offsets" -> queries.modifyOffsets(request.config(), arguments.get("offsets"));
+            case "resources" -> throw new UnsupportedOperationException("A Java connector cannot list its resources");
             case "metrics" -> queries.metrics();
             default -> throw new IllegalArgumentException("Unknown request " + request.name());
         };

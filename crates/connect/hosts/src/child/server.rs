@@ -96,6 +96,9 @@ impl Server {
             ToChild::ModifyOffsets { config, offsets } => {
                 reply.spawn(async move { host.modify_offsets(&config.0, offsets).await });
             }
+            ToChild::Resources { config, dropped } => {
+                reply.spawn(async move { host.resources(&config.0, dropped).await });
+            }
             ToChild::Metrics {} => reply.spawn(async move { Ok(finite(host.metrics().await)) }),
         }
     }

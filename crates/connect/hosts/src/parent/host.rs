@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use connect_api::source::Resource;
 use connect_api::{ConfigMap, Result, async_trait};
 use connect_core::{Job, TargetState};
 use connect_tasks::host::{
@@ -100,6 +101,10 @@ impl Host for ChildHost {
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> Result<String> {
         self.link.channel.call(ToChild::ModifyOffsets { config: config.into(), offsets }).await
+    }
+
+    async fn resources(&self, config: &ConfigMap, dropped: Vec<String>) -> Result<Vec<Resource>> {
+        self.link.channel.call(ToChild::Resources { config: config.into(), dropped }).await
     }
 
     async fn metrics(&self) -> Vec<Metric> {

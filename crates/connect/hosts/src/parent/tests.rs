@@ -4,6 +4,7 @@ use std::io::Write;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use connect_api::source::Resource;
 use connect_api::{Bytes, ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
 use connect_tasks::host::*;
@@ -64,6 +65,10 @@ impl Host for Scripted {
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> Result<String> {
         Ok(serde_json::to_string(&offsets).unwrap())
+    }
+
+    async fn resources(&self, _: &ConfigMap, _: Vec<String>) -> Result<Vec<Resource>> {
+        Ok(Vec::new())
     }
 
     async fn validate(&self, _: &ConfigMap) -> Result<ConfigInfos> {

@@ -14,6 +14,7 @@ use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
+use connect_api::source::Resource;
 use connect_api::{ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
 use connect_tasks::host::{
@@ -171,6 +172,10 @@ impl Host for RoutingHost {
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> Result<String> {
         self.router.host_of_connector(config).await?.modify_offsets(config, offsets).await
+    }
+
+    async fn resources(&self, config: &ConfigMap, dropped: Vec<String>) -> Result<Vec<Resource>> {
+        self.router.host_of_connector(config).await?.resources(config, dropped).await
     }
 
     async fn metrics(&self) -> Vec<Metric> {

@@ -58,6 +58,10 @@ pub(crate) enum ToChild {
         config: Config,
         offsets: Option<Vec<ConnectorOffset>>,
     },
+    Resources {
+        config: Config,
+        dropped: Vec<String>,
+    },
     Metrics {},
 }
 

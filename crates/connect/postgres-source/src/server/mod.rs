@@ -8,6 +8,7 @@ mod fingerprint;
 mod history;
 pub(crate) mod known_columns;
 pub(crate) mod publication;
+pub(crate) mod resources;
 pub(crate) mod selection;
 pub(crate) mod slot;
 mod status;

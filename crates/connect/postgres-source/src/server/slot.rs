@@ -72,7 +72,11 @@ pub(crate) async fn remove(
     connection: &mut Connection,
     replication: &Replication,
 ) -> DatabaseResult<()> {
-    connection.execute(&format!("SELECT pg_drop_replication_slot('{}')", replication.slot)).await
+    connection.execute(&drop_statement(replication)).await
+}
+
+pub(super) fn drop_statement(replication: &Replication) -> String {
+    format!("SELECT pg_drop_replication_slot('{}')", replication.slot)
 }
 
 /// Streams the transactions whose commit record starts at or after `start`.

@@ -12,6 +12,7 @@ mod entities;
 use std::sync::Arc;
 use std::time::Duration;
 
+use connect_api::source::Resource;
 use connect_api::{Bytes, ConfigMap, Error, Result, async_trait};
 use connect_core::{Job, TargetState};
 
@@ -64,6 +65,9 @@ pub trait Host: Send + Sync {
         config: &ConfigMap,
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> Result<String>;
+
+    /// Removes the connector's resources that have the ids in `dropped`, and returns the others.
+    async fn resources(&self, config: &ConfigMap, dropped: Vec<String>) -> Result<Vec<Resource>>;
 
     /// The metrics of the running jobs.
     async fn metrics(&self) -> Vec<Metric>;

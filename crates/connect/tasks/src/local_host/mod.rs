@@ -10,6 +10,7 @@ mod source_offsets;
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use connect_api::source::Resource;
 use connect_api::{ConfigMap, Factory, Plugins, Result, async_trait};
 use connect_core::{Job, TargetState};
 use protocol::sync::lock;
@@ -173,6 +174,24 @@ impl Host for LocalHost {
                  need to be manually {verb} in the system that the connector uses."
             )
         })
+    }
+
+    async fn resources(&self, config: &ConfigMap, dropped: Vec<String>) -> Result<Vec<Resource>> {
+        let visit = async move |connector: &ConfiguredConnector| {
+            let mut kept = Vec::new();
+            let Factory::Source(source) = &connector.plugin.factory else { return Ok(kept) };
+            for mut resource in source.resources(connector.config()).await? {
+                if dropped.contains(&resource.id) {
+                    source.drop_resource(connector.config(), &resource).await?;
+                } else {
+                    resource.name = connector.resolved.redact(&resource.name);
+                    resource.statement = connector.resolved.redact(&resource.statement);
+                    kept.push(resource);
+                }
+            }
+            Ok(kept)
+        };
+        jobs::request(&self.worker, config, visit).await
     }
 
     async fn metrics(&self) -> Vec<Metric> {

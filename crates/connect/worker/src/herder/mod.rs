@@ -15,6 +15,7 @@ mod machine;
 mod metrics;
 mod offsets;
 mod plugins;
+mod resources;
 mod run;
 mod settings;
 mod signature;

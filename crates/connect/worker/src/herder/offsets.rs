@@ -9,6 +9,7 @@ use connect_api::source::{LAST_SIGNAL_ENTRY, SIGNALS_KEY};
 use connect_core::herder::HerderCore;
 use connect_tasks::host::ConnectorOffset;
 use serde_json::Value;
+use tokio::sync::OwnedMutexGuard;
 
 use super::Herder;
 use super::config_writes::Writer;
@@ -28,24 +29,14 @@ impl Herder {
         name: &str,
         offsets: Option<Vec<ConnectorOffset>>,
     ) -> HerderResult<String> {
-        let stopped_config = |core: &HerderCore| core.config().stopped_config(name).cloned();
-        self.require_leadership().await?;
-        let lock = self.lock_connector(name).await;
-        let config = self.machine().read(stopped_config)?;
+        let (lock, config) = self.lock_stopped(name).await?;
         let kind = self.0.plugins.connector_type(config.get("connector.class")).await;
-        let is_decided = |core: &HerderCore| {
-            core.has_stopped_tasks(name)
-                || core.generation().is_some() && !core.is_leader()
-                || core.config().stopped_config(name).is_err()
-        };
-        self.machine().wait_until(is_decided).await;
-        self.require_leadership().await?;
         if kind != ConnectorType::Sink && self.config().is_exactly_once() {
             self.run_fencing_round(name).await?;
         }
         // Any worker may have resumed the connector meanwhile.
         self.0.config_log.read_to_end().await?;
-        let config = self.machine().read(stopped_config)?;
+        let config = self.stopped_config(name)?;
         if kind != ConnectorType::Sink {
             self.remove_executed_signals(name, &config).await?;
         }
@@ -56,6 +47,29 @@ impl Herder {
             Ok(herder.host().modify_offsets(&config, offsets).await?)
         })
         .await
+    }
+
+    /// Waits on the leader until the tasks of a stopped connector have ended. The lock keeps this
+    /// worker from resuming the connector.
+    pub(super) async fn lock_stopped(
+        &self,
+        name: &str,
+    ) -> HerderResult<(OwnedMutexGuard<()>, ConfigMap)> {
+        self.require_leadership().await?;
+        let lock = self.lock_connector(name).await;
+        self.stopped_config(name)?;
+        let is_decided = |core: &HerderCore| {
+            core.has_stopped_tasks(name)
+                || core.generation().is_some() && !core.is_leader()
+                || core.config().stopped_config(name).is_err()
+        };
+        self.machine().wait_until(is_decided).await;
+        self.require_leadership().await?;
+        Ok((lock, self.stopped_config(name)?))
+    }
+
+    fn stopped_config(&self, name: &str) -> HerderResult<ConfigMap> {
+        Ok(self.machine().read(|core| core.config().stopped_config(name).cloned())?)
     }
 
     /// Only the offsets tell which stored commands have run, so without them all would run again.

@@ -5,6 +5,7 @@ mod lifecycle;
 mod loggers;
 mod offsets;
 mod plugins;
+mod resources;
 mod root;
 
 use axum::Router;
@@ -31,6 +32,8 @@ pub(super) fn regular() -> Router<Api> {
         .route("/tasks/{task}/restart", post(lifecycle::restart_task))
         .route("/topics", get(lifecycle::topics))
         .route("/topics/reset", put(lifecycle::reset_topics))
+        .route("/resources", get(resources::list))
+        .route("/resources/drop", post(resources::remove))
         .route("/offsets", get(offsets::get).patch(offsets::alter).delete(offsets::reset));
     Router::new()
         .route("/", get(root::server_info))
