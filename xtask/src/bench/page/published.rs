@@ -24,6 +24,7 @@ pub(super) const PUBLISHED: &[Table] = &[
     Table { name: "headline", peer: Some("Kafka"), workloads: HEADLINE },
     Table { name: "sizing", peer: Some("Kafka"), workloads: SIZING },
     Table { name: "broker", peer: Some("Kafka"), workloads: BROKER },
+    Table { name: "fsync", peer: Some("Kafka"), workloads: FSYNC },
     Table { name: "cluster", peer: Some("Kafka"), workloads: CLUSTER },
     Table { name: "balancing", peer: Some("Kafka"), workloads: BALANCING },
     Table { name: "groups", peer: Some("Kafka"), workloads: GROUPS },
@@ -99,6 +100,13 @@ const BROKER: &[Workload] = &[
         "the node starts after `kill -9`, with 2 GB in 1,000 partitions",
         &[("ready_ms", "time to the first response, ms", 0)],
     ),
+];
+
+const FSYNC: &[Workload] = &[
+    ("fsync-produce", "with fsync, at full speed", &[CPU_PER_GB, THROUGHPUT]),
+    ("fsync-latency", "with fsync, at 2,000 records/s", &[P99]),
+    ("no-fsync-produce", "without fsync, at full speed", &[CPU_PER_GB, THROUGHPUT]),
+    ("no-fsync-latency", "without fsync, at 2,000 records/s", &[P99]),
 ];
 
 const CLUSTER: &[Workload] = &[
