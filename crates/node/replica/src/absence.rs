@@ -38,17 +38,8 @@ use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::StoredBatches;
 use protocol::time::Now;
 
+use crate::partition::stall_limit_ms;
 use crate::{Context, Effect, LeaderAnswer, LeaderData, Partition, ReplicaRegistration};
-
-/// The time for which a full copy of the log may stall even if `delete.retention.ms` is shorter.
-/// Otherwise a copy could never finish on a topic with a very short tombstone retention.
-const STALL_MS_MIN: u64 = 30_000;
-
-/// Returns the time without progress after which a full copy starts over. The leader keeps the
-/// tombstones for a silent follower just as long.
-pub(crate) fn stall_limit_ms(delete_retention_ms: u64) -> u64 {
-    delete_retention_ms.max(STALL_MS_MIN)
-}
 
 /// The last time at which a follower had all committed records. The time decides whether the
 /// follower may have missed tombstones that the leader has since removed.

@@ -31,6 +31,16 @@ use crate::{
     ReadableReplica, SlowFollower, WaiterId, Waiting,
 };
 
+/// The time for which a full copy of the log may stall even if `delete.retention.ms` is shorter.
+/// Otherwise a copy could never finish on a topic with a very short tombstone retention.
+const STALL_MS_MIN: u64 = 30_000;
+
+/// Returns the time without progress after which a full copy starts over. The leader keeps the
+/// tombstones for a silent follower just as long.
+pub(crate) fn stall_limit_ms(delete_retention_ms: u64) -> u64 {
+    delete_retention_ms.max(STALL_MS_MIN)
+}
+
 /// The replication state machine of one partition on this broker.
 #[derive(Debug)]
 pub struct Partition {
@@ -572,7 +582,7 @@ impl Partition {
     /// markers for its followers. A follower that has been silent for so long that it copies the
     /// log again does not count. Returns `None` if no follower counts.
     pub fn copied_to(&self, context: &Context<'_>, delete_retention_ms: u64) -> Option<Offset> {
-        let limit_ms = crate::absence::stall_limit_ms(delete_retention_ms);
+        let limit_ms = stall_limit_ms(delete_retention_ms);
         self.leader().ok()?.lowest_end_since(context.now.monotonic_ms.saturating_sub(limit_ms))
     }
 
