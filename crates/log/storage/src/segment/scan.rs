@@ -410,7 +410,10 @@ impl Scan {
     }
 
     /// Returns the batch at `position`, if it has a valid header and a matching checksum.
-    pub(super) async fn sound_batch_at(&mut self, position: u64) -> Result<Option<BatchAt>, DiskError> {
+    pub(super) async fn sound_batch_at(
+        &mut self,
+        position: u64,
+    ) -> Result<Option<BatchAt>, DiskError> {
         match self.batch_at(position).await {
             Ok(batch) => Ok(self.check(&batch).await?.is_ok().then_some(batch)),
             Err(ScanError::Corrupt { .. }) => Ok(None),
