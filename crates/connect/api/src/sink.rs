@@ -12,7 +12,8 @@ use crate::{
 };
 
 /// The header of a record without a value that stands for a `TRUNCATE` of its source table. Only a
-/// task that [applies truncations](SinkTask::applies_truncations) gets such records.
+/// task that [applies truncations](SinkTask::applies_truncations) gets such records. Its value is
+/// true if the topic is named after that table, and false if other tables may share the topic.
 pub const TRUNCATION_HEADER: &str = "__klamm.truncation";
 
 /// The offset of the next record to read, by original partition.

@@ -17,6 +17,12 @@ pub const LAST_SIGNAL_ENTRY: &str = "klamm_last_signal";
 /// The header of an update whose row a copy may lack, because its table still awaits a snapshot.
 /// Every sink receives this header.
 pub const UNREAD_ROW_HEADER: &str = "__klamm.unread";
+/// The header of a truncate event whose source has a router, so that other tables may share its
+/// topic. Every sink receives this header.
+pub const ROUTED_HEADER: &str = "__klamm.routed";
+/// The header of a row that has no placeholder, although one of its texts equals the placeholder.
+/// Every sink receives this header.
+pub const COMPLETE_ROW_HEADER: &str = "__klamm.complete";
 
 /// A connector whose tasks produce records.
 #[async_trait]
@@ -102,6 +108,11 @@ pub trait SourceContext: Send + Sync {
     /// The last committed offset of a source partition. The commits of other running tasks may
     /// appear a second late.
     async fn offset(&self, partition: &OffsetMap) -> Result<Option<OffsetMap>>;
+
+    /// The class or alias of the converter that writes the values of the task's records.
+    fn value_converter(&self) -> String {
+        String::new()
+    }
 
     /// The worker's rules for a file that the connector's configuration names.
     fn file_access(&self) -> FileAccess {

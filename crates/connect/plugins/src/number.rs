@@ -43,8 +43,10 @@ pub(crate) fn from_integer_exactly(number: i64, kind: &Type) -> Option<Value> {
 /// Reads the text of a number. `None` if an integer type cannot hold the number exactly, or if the
 /// number is beyond the range of a floating-point type.
 pub(crate) fn convert_text(text: &str, kind: &Type) -> Option<Value> {
-    // Java's decimals have no negative zero, infinity or NaN.
     let direct = match kind {
+        // A decimal has no negative zero.
+        Type::Float32 if text == "-0.0" => Some(Value::Float32(-0.0)),
+        Type::Float64 if text == "-0.0" => Some(Value::Float64(-0.0)),
         Type::Float32 => text.parse().ok().filter(|it: &f32| it.is_normal()).map(Value::Float32),
         Type::Float64 => text.parse().ok().filter(|it: &f64| it.is_normal()).map(Value::Float64),
         _ => {

@@ -147,6 +147,8 @@ fn the_digits_after_the_seconds_are_a_fraction() {
         assert_eq!(convert(&settings("unix"), time.clone()).value, microseconds.into());
         assert_eq!(convert(&settings("string"), time).value, text.into());
     }
+    let colon = convert("format=ss:SSS;target.type=unix", SchemaAndValue::schemaless("01:250000"));
+    assert_eq!(colon.value, 1250_i64.into());
     for (text, at_ms) in [("01.5", 1500), ("01.250000", 1250), ("01.250", 1250)] {
         let time = convert("format=ss.SSS;target.type=Timestamp", SchemaAndValue::schemaless(text));
         assert_eq!(time.value, Value::Date(at_ms));

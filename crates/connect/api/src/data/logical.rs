@@ -57,7 +57,10 @@ pub fn is_exact_double(text: &str, float: f64) -> bool {
         let mantissa = text.split(['e', 'E']).next().unwrap_or_default();
         mantissa.replace(['-', '.'], "").trim_matches('0').to_owned()
     };
-    text.len() <= EXACT_DIGITS && float.is_normal() || digits(text) == digits(&format!("{float:e}"))
+    // Java prints the smallest doubles with two digits where one is enough.
+    text.len() <= EXACT_DIGITS && float.is_normal()
+        || digits(text) == digits(&format!("{float:e}"))
+        || float.is_subnormal() && digits(text) == digits(&java::number::double(float))
 }
 
 /// The days since the epoch of a date, which must be at midnight.

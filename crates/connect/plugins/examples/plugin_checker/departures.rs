@@ -20,6 +20,7 @@ pub(crate) fn explains(case: &Json, input: &Json, java: &Json, rust: &Json) -> b
                 rust[1].as_str() == Some(&String::from_utf8_lossy(&read_bytes(header)))
             }
             ("SimpleHeaderConverter", None) => has_default,
+            ("StringConverter", Some(_)) => rust.is_object() && has(java, "\u{fffd}"),
             // A value or a default does not fit its schema, or a number needs a decimal.
             ("JsonConverter", Some(json)) => {
                 let is_invalid =
@@ -29,6 +30,7 @@ pub(crate) fn explains(case: &Json, input: &Json, java: &Json, rust: &Json) -> b
                 let lacks_default =
                     java.is_object() || count(rust, "default") < count(java, "default");
                 is_invalid
+                    || json.replace('\0', "").contains("-0.0")
                     || count(rust, "BigDecimal") > count(java, "BigDecimal")
                     || had_default && lacks_default
             }
@@ -37,7 +39,7 @@ pub(crate) fn explains(case: &Json, input: &Json, java: &Json, rust: &Json) -> b
             ("MaskField", _) => java.is_object() && has(input, "Struct"),
             ("TimestampConverter", _) => {
                 let (format, unit) = (&plugin[1]["format"], &plugin[1]["unix.precision"]);
-                [".S", ",S", "SSSS"].iter().any(|it| has(format, it))
+                [".S", ",S", ":S", "SSSS"].iter().any(|it| has(format, it))
                     || has(unit, "micro")
                     || has(unit, "nano")
             }

@@ -49,10 +49,36 @@ fn a_payload_may_contain_the_text_of_the_previous_schema() {
 }
 
 #[test]
-fn an_unpaired_surrogate_is_accepted_only_in_a_value() {
+fn a_negative_zero_keeps_its_sign() {
+    for kind in ["float", "double"] {
+        let data =
+            decode(&mut with_schemas(), &envelope(&format!(r#"{{"type":"{kind}"}}"#), "-0.0"));
+        assert_eq!(data.unwrap().value.to_string(), "-0.0");
+    }
+}
+
+#[test]
+fn an_unpaired_surrogate_is_invalid() {
     let mut converter = JsonConverter::schemaless();
-    assert_eq!(decode(&mut converter, r#""\ude00""#).unwrap().value, Value::from("?"));
+    assert_eq!(decode(&mut converter, r#""\uD83D\ude00""#).unwrap().value, Value::from("😀"));
+    assert!(decode(&mut converter, r#""\ude00""#).is_err());
     assert!(decode(&mut converter, r#"{"\ude00":1}"#).is_err());
+}
+
+#[test]
+fn bytes_that_are_not_utf8_are_replaced_only_with_a_configured_encoding() {
+    let converter = |config: &[(&str, &str)]| {
+        let config = ConfigMap::from_iter(config.iter().copied());
+        StringConverter::new(&config, ConverterRole::Key).unwrap()
+    };
+    let bytes = Bytes::from_static(b"a\xff");
+    let error = converter(&[]).decode("t", Some(&bytes)).unwrap_err();
+    assert!(error.message.contains("ByteArrayConverter"), "{error}");
+    let replaced = converter(&[("converter.encoding", "UTF-8")]).decode("t", Some(&bytes));
+    assert_eq!(replaced.unwrap().value, Value::from("a\u{fffd}"));
+    let header = SimpleHeaderConverter.decode("t", Some(&bytes)).unwrap();
+    assert_eq!(header.value, Value::Bytes(bytes.clone()));
+    assert_eq!(converter(&[]).encode("t", &header).unwrap(), Some(bytes));
 }
 
 #[test]

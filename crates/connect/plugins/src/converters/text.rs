@@ -1,16 +1,17 @@
 //! The converters between values and plain text. Valid UTF-8 is never copied.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance};
-use connect_api::data::{Schema, SchemaAndValue, Type, Value};
-use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Result};
+use connect_api::data::{Schema, SchemaAndValue, Text, Type, Value};
+use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Error, Result};
 
 use super::charset::Charset;
 use crate::literal;
 
-/// Writes Java's `toString` of any value, and reads strings.
+/// Writes bytes as they are and Java's `toString` of any other value, and reads strings.
 pub(super) struct StringConverter {
     written: Charset,
-    read: Charset,
+    /// `None` unless an encoding is configured, which permits replacing malformed input.
+    read: Option<Charset>,
     schema: Schema,
 }
 
@@ -28,11 +29,13 @@ impl StringConverter {
         let part = if role == ConverterRole::Key { "key" } else { "value" };
         // Kafka passes all keys on to its serializers, whose own keys take precedence.
         let charset = |direction| {
-            let name = config.get(&format!("{part}.{direction}.encoding"));
-            Charset::named(name.unwrap_or(parsed.string("converter.encoding")))
+            let common =
+                config.get("converter.encoding").map(|_| parsed.string("converter.encoding"));
+            config.get(&format!("{part}.{direction}.encoding")).or(common).map(Charset::named)
         };
-        let schema = Schema::optional(Type::String);
-        Ok(Self { written: charset("serializer")?, read: charset("deserializer")?, schema })
+        let written = charset("serializer").unwrap_or(Ok(Charset::Utf8))?;
+        let read = charset("deserializer").transpose()?;
+        Ok(Self { written, read, schema: Schema::optional(Type::String) })
     }
 }
 
@@ -41,12 +44,22 @@ impl Converter for StringConverter {
         Ok(match &data.value {
             Value::Null => None,
             Value::String(text) => Some(self.written.encode(text.clone())),
+            Value::Bytes(bytes) => Some(bytes.clone()),
             value => Some(self.written.encode(value.to_string().into())),
         })
     }
 
     fn decode(&mut self, _topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue> {
-        Ok(SchemaAndValue::new(self.schema.clone(), bytes.map(|bytes| self.read.decode(bytes))))
+        let read = |bytes: &Bytes| match self.read {
+            Some(charset) => Ok(charset.decode(bytes)),
+            None => Text::try_from(bytes.clone()).map_err(|_| {
+                Error::data(
+                    "the bytes are not UTF-8; use ByteArrayConverter, or set the converter's \
+                     converter.encoding, which replaces the bytes that do not fit that encoding",
+                )
+            }),
+        };
+        Ok(SchemaAndValue::new(self.schema.clone(), bytes.map(read).transpose()?))
     }
 }
 
@@ -56,8 +69,12 @@ impl Converter for SimpleHeaderConverter {
     }
 
     fn decode(&mut self, _topic: &str, bytes: Option<&Bytes>) -> Result<SchemaAndValue> {
-        Ok(bytes
-            .map(|bytes| literal::parse_exactly(&Charset::Utf8.decode(bytes)))
-            .unwrap_or_default())
+        let Some(bytes) = bytes else { return Ok(SchemaAndValue::NULL) };
+        Ok(match Text::try_from(bytes.clone()) {
+            Ok(text) => literal::parse_exactly(&text),
+            Err(_) => {
+                SchemaAndValue::new(Schema::required(Type::Bytes), Value::Bytes(bytes.clone()))
+            }
+        })
     }
 }

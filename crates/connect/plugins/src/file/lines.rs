@@ -4,8 +4,7 @@
 //! the next byte.
 
 use bytes::{Buf, Bytes};
-use connect_api::data::Text;
-use connect_api::drops;
+use connect_api::data::{Text, Value};
 
 #[derive(Default)]
 pub(super) struct Lines {
@@ -35,19 +34,16 @@ impl Lines {
 }
 
 impl Iterator for Lines {
-    /// A line, and its size in the stream with its terminator.
-    type Item = (Text, usize);
+    /// A line, and its size in the stream with its terminator. A line that is not UTF-8 is bytes.
+    type Item = (Value, usize);
 
     fn next(&mut self) -> Option<Self::Item> {
         let end = memchr::memchr2(b'\n', b'\r', &self.complete)?;
         let size = end + 1 + usize::from(self.complete[end..].starts_with(b"\r\n"));
-        let text = Text::try_from(self.complete.slice(..end));
-        let text = text.unwrap_or_else(|_| {
-            drops::report("replaced-character", || "a line is not valid UTF-8".into());
-            String::from_utf8_lossy(&self.complete[..end]).as_ref().into()
-        });
+        let line = self.complete.slice(..end);
+        let line = Text::try_from(line.clone()).map_or(Value::Bytes(line), Value::String);
         self.complete.advance(size);
-        Some((text, size))
+        Some((line, size))
     }
 }
 
@@ -58,14 +54,15 @@ mod tests {
     #[test]
     fn lines_do_not_depend_on_the_size_of_the_chunks() {
         let stream = b"a\r\n\n\xc3\xa9\r\r\xffb\nlast\r";
-        let expected = [("a", 3), ("", 1), ("é", 3), ("", 1), ("\u{fffd}b", 3)];
+        let texts = [("a", 3), ("", 1), ("é", 3), ("", 1)].map(|(text, size)| (text.into(), size));
+        let expected = [&texts[..], &[(Value::Bytes(Bytes::from_static(b"\xffb")), 3)]].concat();
         for size in 1..=stream.len() {
             let (mut lines, mut found) = (Lines::default(), Vec::new());
             for chunk in stream.chunks(size) {
                 lines.push(chunk);
                 found.extend(&mut lines);
             }
-            assert_eq!(found, expected.map(|(text, size)| (Text::from(text), size)));
+            assert_eq!(found, expected);
             assert_eq!(lines.partial_bytes(), 5);
         }
     }

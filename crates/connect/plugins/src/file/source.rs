@@ -236,7 +236,11 @@ impl FileSourceTask {
             {
                 self.checksum = Some(file.checksum(start + size as u64));
             }
-            let value = SchemaAndValue::new(self.schema.clone(), line);
+            let schema = match line.as_str() {
+                Some(_) => self.schema.clone(),
+                None => Schema::required(Type::Bytes),
+            };
+            let value = SchemaAndValue::new(schema, line);
             let record = Record { timestamp, ..Record::new(Arc::clone(&self.topic), value) };
             let position = ("position", self.position.into());
             let offset = match self.checksum {

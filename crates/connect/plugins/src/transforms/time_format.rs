@@ -1,8 +1,8 @@
 //! Date patterns in which `S` is a fraction of a second.
 //!
 //! In Java's `SimpleDateFormat`, `S` counts milliseconds, so `00.123456` is read as two minutes,
-//! and 5 ms are written as `.000005` or `.5`. Here `S` is a fraction if it follows a period or a
-//! comma, or if it has more than three letters.
+//! and 5 ms are written as `.000005` or `.5`. Here `S` is a fraction if it follows a period, a
+//! comma or a colon, or if it has more than three letters.
 
 use java::{DateFormat, DateFormatError};
 
@@ -10,7 +10,7 @@ use super::timestamp_converter::NS_PER_MS;
 
 const MS_DIGITS: usize = 3;
 const NS_DIGITS: usize = 9;
-const SEPARATORS: [char; 2] = ['.', ','];
+const SEPARATORS: [char; 3] = ['.', ',', ':'];
 
 pub(super) struct TimeFormat {
     whole: DateFormat,

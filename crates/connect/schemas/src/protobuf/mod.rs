@@ -7,7 +7,7 @@ mod write;
 use connect_api::data::{Schema, SchemaAndValue};
 use schema::formats::DataError;
 use schema::prost_reflect::DynamicMessage;
-use schema::prost_reflect::prost::Message;
+use schema::prost_reflect::prost::{Message, encoding};
 use schema::{Definition, Format, Opened};
 
 use crate::converter::{Converted, Mapping};
@@ -21,6 +21,9 @@ const TIME: &str = "google.type.TimeOfDay";
 const TIMESTAMP: &str = "google.protobuf.Timestamp";
 /// The parameter with the number of a field.
 const TAG: &str = "io.confluent.connect.protobuf.Tag";
+/// The number of the fields that mark a null array or map, or a negative zero, which would be read
+/// as the field's default. Protobuf reserves this number, so other readers skip it.
+const MARKER: u32 = 19_276;
 const NANOSECONDS_PER_MS: i64 = 1_000_000;
 
 pub(crate) struct ProtobufMapping;
@@ -63,4 +66,11 @@ impl Mapping for ProtobufMapping {
         let value = values::Reader { file: opened.schema() }.root(own, &message, extra)?;
         Ok(SchemaAndValue { schema, value })
     }
+}
+
+/// The encoded mark for the field with this number.
+fn marker(number: u32) -> Vec<u8> {
+    let mut encoded = Vec::new();
+    encoding::uint32::encode(MARKER, &number, &mut encoded);
+    encoded
 }

@@ -13,7 +13,7 @@ use java::calendar::{MS_PER_DAY, day_of_date};
 use schema::formats::{DataError, Json, Notation};
 use schema::prost_reflect::{DynamicMessage, Kind, ReflectMessage, Value as Proto};
 
-use super::{DATE, DECIMAL, NANOSECONDS_PER_MS, TIME, TIMESTAMP};
+use super::{DATE, DECIMAL, MARKER, NANOSECONDS_PER_MS, TIME, TIMESTAMP, marker};
 use crate::converter::{Converted, mismatch};
 use crate::extra::Extra;
 use crate::logical::{integer, parts};
@@ -84,9 +84,26 @@ impl Reader<'_> {
         extra: &mut Extra,
     ) -> Converted<Value> {
         let (descriptor, mut values) = (data.descriptor(), Vec::new());
+        let (mut markers, mut unknown) = (Vec::new(), Vec::new());
+        for field in data.unknown_fields() {
+            let mut encoded = Vec::new();
+            field.encode(&mut encoded);
+            match field.number() {
+                MARKER => markers.push(encoded),
+                _ => unknown.extend(encoded),
+            }
+        }
+        markers.sort_unstable();
+        let is_marked =
+            |number| !markers.is_empty() && markers.binary_search(&marker(number)).is_ok();
         for (own, field) in schema.fields().iter().zip(descriptor.fields()) {
-            if self.file.has_presence(&field) && !data.has_field(&field) {
-                values.push(Value::Null);
+            let is_marked = is_marked(field.number());
+            if (is_marked || self.file.has_presence(&field)) && !data.has_field(&field) {
+                values.push(match own.schema.kind {
+                    Type::Float32 if is_marked => Value::Float32(-0.0),
+                    Type::Float64 if is_marked => Value::Float64(-0.0),
+                    _ => Value::Null,
+                });
                 continue;
             }
             let (before, proto) = (extra.len(), data.get_field(&field));
@@ -105,8 +122,6 @@ impl Reader<'_> {
             let json = self.member_of(&alone, extension.json_name())?;
             extra.within(extension.json_name(), |extra| extra.keep(json));
         }
-        let mut unknown = Vec::new();
-        data.unknown_fields().for_each(|field| field.encode(&mut unknown));
         if !unknown.is_empty() {
             let json = Json::Text(BASE64_STANDARD.encode(unknown));
             extra.within(UNKNOWN_FIELDS, |extra| extra.keep(json));

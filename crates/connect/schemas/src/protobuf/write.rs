@@ -7,11 +7,12 @@ use connect_api::data::{Field, LogicalType, Schema, SchemaAndValue, SchemaBuilde
 use connect_api::drops;
 use java::calendar::{MS_PER_DAY, date_of_day};
 use schema::formats::DataError;
+use schema::prost_reflect::prost::Message;
 use schema::prost_reflect::{
     DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, Value as Proto,
 };
 
-use super::{DATE, DECIMAL, NANOSECONDS_PER_MS, TAG, TIME, TIMESTAMP};
+use super::{DATE, DECIMAL, NANOSECONDS_PER_MS, TAG, TIME, TIMESTAMP, marker};
 use crate::converter::{Converted, mismatch};
 use crate::logical::{narrow_type, or_default, physical_time};
 use crate::options::Options;
@@ -197,24 +198,32 @@ fn message<'a>(
 ) -> Converted<DynamicMessage> {
     let mut message = DynamicMessage::new(descriptor.clone());
     for (field, value) in fields {
-        let mut set = |value| {
-            let target = descriptor.get_field_by_name(&options.name(&field.name));
-            let target = target.ok_or_else(|| DataError::new("the schema has no such field"))?;
-            message
-                .try_set_field(&target, field_value(options, &target, value)?)
-                .map_err(|_| mismatch())
-        };
-        match or_default(options, field, value) {
-            Value::Null if field.schema.is_optional => {
-                let is_collection = matches!(field.schema.kind, Type::Array(_) | Type::Map { .. });
-                if is_collection || !(options.has_presence || is_message(&field.schema)) {
-                    drops::report("null-as-empty", || {
-                        format!("Protobuf reads the null in the field {} as empty", field.name)
-                    });
-                }
+        let mut set = || {
+            let value = or_default(options, field, value);
+            let is_null = value.is_null() && field.schema.is_optional;
+            let is_collection = matches!(field.schema.kind, Type::Array(_) | Type::Map { .. });
+            if is_null && !options.has_presence && !is_message(&field.schema) {
+                drops::report("null-as-empty", || {
+                    format!("Protobuf reads the null in the field {} as empty", field.name)
+                });
             }
-            value => set(value).map_err(|error| error.in_field(&field.name))?,
-        }
+            if is_null && !(is_collection && options.has_presence) {
+                return Ok(());
+            }
+            let Some(target) = descriptor.get_field_by_name(&options.name(&field.name)) else {
+                return is_null
+                    .then_some(())
+                    .ok_or_else(|| DataError::new("the schema has no such field"));
+            };
+            let is_negative_zero =
+                value.as_f64().is_some_and(|it| it == 0.0 && it.is_sign_negative());
+            if is_null || is_negative_zero && !target.supports_presence() {
+                return message.merge(&marker(target.number())[..]).map_err(DataError::new);
+            }
+            let value = field_value(options, &target, value)?;
+            message.try_set_field(&target, value).map_err(|_| mismatch())
+        };
+        set().map_err(|error| error.in_field(&field.name))?;
     }
     Ok(message)
 }
@@ -242,7 +251,10 @@ fn field_value(options: Options, field: &FieldDescriptor, data: &Value) -> Conve
 
 fn single(options: Options, kind: &Kind, data: &Value) -> Converted<Proto> {
     Ok(match (kind, data, data.as_i64()) {
-        (_, Value::Null, _) => return Err(DataError::new("Protobuf has no null in this place")),
+        (_, Value::Null, _) => {
+            let message = "Protobuf has no null in this place; Avro and JSON Schema can hold it";
+            return Err(DataError::new(message));
+        }
         (Kind::Int32 | Kind::Sint32 | Kind::Sfixed32, _, Some(it)) => {
             Proto::I32(it.try_into().map_err(DataError::new)?)
         }

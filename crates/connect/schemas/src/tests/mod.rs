@@ -120,11 +120,15 @@ async fn a_protobuf_time_keeps_its_nanoseconds() {
 }
 
 #[tokio::test]
-async fn protobuf_counts_a_null_that_becomes_an_empty_array() {
+async fn protobuf_tells_a_null_array_and_a_negative_zero_from_their_defaults() {
     let [_, _, mut protobuf] = Tested::all(&[]);
     let array = Schema::optional(Type::Array(Schema::required(Type::Int32)));
-    protobuf.round_trip(&record("A", vec![("a", array, Value::Null)])).await;
-    assert!(connect_api::drops::Drops::current().counts().contains_key("null-as-empty"));
+    let fields = vec![("a", array.clone(), Value::Null), ("b", array, Value::Array(Vec::new()))];
+    let read = protobuf.round_trip(&record("A", fields)).await;
+    assert_eq!(read.value.as_struct().unwrap().values(), [Value::Null, Value::Array(Vec::new())]);
+    let zero = record("B", vec![("z", Schema::required(Type::Float64), Value::Float64(-0.0))]);
+    let [_, _, mut protobuf] = Tested::all(&[]);
+    assert_eq!(protobuf.round_trip(&zero).await.value.get("z").unwrap().to_string(), "-0.0");
 }
 
 #[tokio::test]

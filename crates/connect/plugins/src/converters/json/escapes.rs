@@ -12,8 +12,8 @@ pub(super) fn plain_prefix_size(bytes: &[u8], is_special: impl Fn(u8) -> bool) -
     size + bytes[size..].iter().take_while(|byte| is_plain(**byte)).count()
 }
 
-/// Resolves escapes, which the scanner has validated. An unpaired surrogate becomes `?`, as it
-/// does when Java encodes it; the flag is true if there is none.
+/// Resolves escapes, which the scanner has validated. The flag is false if a surrogate is
+/// unpaired, which the scanner rejects.
 pub(super) fn unescape(mut rest: &str) -> (String, bool) {
     let mut is_exact = true;
     let mut text = String::with_capacity(rest.len());

@@ -151,15 +151,12 @@ impl<'a> Scanner<'a> {
         }
         let start = self.position;
         let kind = self.string()?;
-        if kind == Kind::EscapedString && !unescape(&self.text[start..self.position]).1 {
-            return Err("a field name without an unpaired surrogate");
-        }
         self.tokens.push(Token { kind, start, end: self.position, count: 1 });
         if self.skip_delimiter(b':') { Ok(()) } else { Err("a colon") }
     }
 
     fn string(&mut self) -> Scanned<Kind> {
-        let mut kind = Kind::String;
+        let (start, mut kind, mut has_surrogates) = (self.position, Kind::String, false);
         self.position += 1;
         loop {
             self.position += plain_prefix_size(self.rest(), |byte| byte < b' ');
@@ -169,12 +166,16 @@ impl<'a> Scanner<'a> {
                 [b'\\', b'u', rest @ ..]
                     if rest.get(..4).is_some_and(|it| it.iter().all(u8::is_ascii_hexdigit)) =>
                 {
+                    has_surrogates |= rest[0].eq_ignore_ascii_case(&b'd');
                     6
                 }
                 [b'\\', ..] => return Err("a valid escape"),
                 _ => return Err("printable UTF-8 or a closing quote"),
             };
             kind = Kind::EscapedString;
+        }
+        if has_surrogates && !unescape(&self.text[start..self.position]).1 {
+            return Err("a string without an unpaired surrogate");
         }
         self.position += 1;
         Ok(kind)
