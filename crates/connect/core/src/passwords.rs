@@ -140,6 +140,7 @@ fn field_range(before: &str, rest: &str) -> Option<Range<usize>> {
         '"' => (start + 1, &['"'][..]),
         '\'' => (start + 1, &['\''][..]),
         '{' => (start + 1, &['}'][..]),
+        _ if before.trim_end_matches(name).ends_with(['?', '&']) => (start, &['&'][..]),
         _ => (start, &['&', ';'][..]),
     };
     let mut is_escaped = false;
@@ -203,6 +204,7 @@ mod tests {
             assert!(passwords().find(key, value).contains(&"hush"), "{value}");
         }
         assert_eq!(passwords().shown("a", r#"pwd="b\"c" d"#), r#"pwd="[hidden]" d"#);
+        assert_eq!(passwords().shown("a", "db://b?pwd=c;d&e"), "db://b?pwd=[hidden]&e");
         assert_eq!(passwords().shown("a", "db://b:c@d@e/f"), "db://b:[hidden]@e/f");
     }
 

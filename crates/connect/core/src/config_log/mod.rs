@@ -37,6 +37,8 @@ struct Entry {
     target_state: TargetState,
     uncommitted_tasks: BTreeMap<i32, ConfigMap>,
     tasks: Vec<ConfigMap>,
+    /// The connector's configuration at the last commit, if it has changed since.
+    committed_config: Option<ConfigMap>,
     /// The offset after the last commit, which identifies the generation of the tasks.
     tasks_offset: i64,
     /// False if compaction has left the commit incomplete, or it may belong to a deleted connector.
@@ -163,6 +165,14 @@ impl ConfigLog {
         self.entries.get(connector)?.config.as_ref()
     }
 
+    /// The connector's configuration that a job starts with. Until new task configurations are
+    /// committed, a task gets the former one, because a mix of both was never validated.
+    pub fn config_for(&self, job: &Job) -> Option<&ConfigMap> {
+        let entry = self.entries.get(job.connector())?;
+        let committed = entry.committed_config.as_ref().filter(|_| matches!(job, Job::Task(_)));
+        committed.or(entry.config.as_ref())
+    }
+
     pub fn target_state(&self, connector: &str) -> TargetState {
         self.entries.get(connector).map(|entry| entry.target_state).unwrap_or_default()
     }
@@ -209,6 +219,9 @@ impl ConfigLog {
 impl Entry {
     /// Returns the previous configuration.
     fn configure(&mut self, config: ConfigMap) -> Option<ConfigMap> {
+        if !self.is_reconfigured && self.config.as_ref() != Some(&config) {
+            self.committed_config.clone_from(&self.config);
+        }
         self.is_reconfigured |= self.config.as_ref() != Some(&config);
         self.config.replace(config)
     }
@@ -222,7 +235,7 @@ impl Entry {
         let mut uncommitted = mem::take(&mut self.uncommitted_tasks);
         let tasks: Option<Vec<_>> = (0..task_count).map(|task| uncommitted.remove(&task)).collect();
         self.has_assignable_tasks = self.config.is_some() && tasks.is_some();
-        self.is_reconfigured = false;
+        (self.is_reconfigured, self.committed_config) = (false, None);
         self.tasks = tasks.unwrap_or_default();
         self.tasks_offset = offset;
         self.is_fencing_pending = true;

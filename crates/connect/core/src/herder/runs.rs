@@ -64,7 +64,7 @@ impl HerderCore {
         let connector = job.connector();
         self.effects.push(Effect::Start {
             run: RunId { job: job.clone(), sequence },
-            connector_config: self.config.connector_config(connector).cloned().unwrap_or_default(),
+            connector_config: self.config.config_for(job).cloned().unwrap_or_default(),
             task_config: match job {
                 Job::Connector(_) => None,
                 Job::Task(id) => self.config.task_config(id).cloned(),

@@ -179,6 +179,24 @@ fn reconfigured_tasks_stop_before_the_rebalance_and_start_after_it() {
 }
 
 #[test]
+fn a_task_never_starts_with_a_connector_configuration_that_is_newer_than_its_own() {
+    let mut worker = Worker::running(BACKOFF, &[]);
+    for value in ["2", "3"] {
+        worker.append(worker.core.config.plan_put("c", config(value)).unwrap());
+    }
+    let generation = worker.next_generation(&[instance(), task(0)]);
+    let now = Now { monotonic_ms: 0, wall_ms: 0 };
+    let effects = worker.core.handle(now, Input::Group(GroupEvent::Assigned(generation)));
+    let configs = effects.into_iter().filter_map(|effect| match effect {
+        Effect::Start { connector_config, .. } => Some(connector_config),
+        _ => None,
+    });
+    assert_eq!(Vec::from_iter(configs), [config("3"), config("1")]);
+    worker.commit("3");
+    assert_eq!(worker.core.config.config_for(&task(0)), Some(&config("3")));
+}
+
+#[test]
 fn worker_behind_the_leader_starts_jobs_when_it_has_caught_up() {
     let mut worker = Worker::running(BACKOFF, &[]);
     let mut generation = worker.next_generation(&[instance(), task(0)]);
