@@ -37,6 +37,7 @@ pub(crate) struct ConnectorOffsets {
     /// The topic that transactions write to.
     topic: String,
     own_store: Option<TopicStore>,
+    value_converter: String,
     /// The time of the last read, and its result with the later commits of this value.
     snapshot: Mutex<(Option<Instant>, Snapshot)>,
 }
@@ -67,8 +68,17 @@ impl ConnectorOffsets {
             };
             own_store = Some(TopicStore::open(settings, config).await?);
         }
+        let converter = connector.config().get("value.converter");
+        let value_converter = converter.unwrap_or(config.string("value.converter")).to_owned();
         let (connector, worker) = (connector.name.clone(), Arc::clone(&connector.worker));
-        Ok(Self { connector, worker, topic, own_store, snapshot: Mutex::default() })
+        Ok(Self {
+            connector,
+            worker,
+            topic,
+            own_store,
+            value_converter,
+            snapshot: Mutex::default(),
+        })
     }
 
     pub(crate) async fn offsets(&self) -> Result<Vec<SourceOffset>> {
@@ -159,6 +169,10 @@ impl ConnectorOffsets {
 impl SourceContext for ConnectorOffsets {
     async fn offset(&self, partition: &OffsetMap) -> Result<Option<OffsetMap>> {
         self.snapshot(SNAPSHOT_AGE_MAX).await?.offset(partition)
+    }
+
+    fn value_converter(&self) -> String {
+        self.value_converter.clone()
     }
 
     fn file_access(&self) -> FileAccess {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 use client::ConsumerRecord;
 use connect_api::data::{SchemaAndValue, Value};
 use connect_api::sink::{SinkRecord, TRUNCATION_HEADER};
+use connect_api::source::{COMPLETE_ROW_HEADER, ROUTED_HEADER, UNREAD_ROW_HEADER};
 use connect_api::{Bytes, ConfigMap, Converter, ConverterRole, Error, Factory, Header, Origin};
 use connect_api::{ErrorKind, Parts, Plugin, Predicate, Record, Result, Transformation};
 use tokio::time::sleep;
@@ -39,6 +40,8 @@ struct Transform {
     transformation: Box<dyn Transformation>,
     predicate: Option<Box<dyn Predicate>>,
     is_negated: bool,
+    /// Whether it is an [`UNWRAP`] after which a delete removes its row from a sink.
+    passes_deletes: bool,
 }
 
 impl Pipeline {
@@ -125,7 +128,8 @@ impl Pipeline {
         }
         for header in &raw.headers {
             if parts.contains(Parts::HEADERS)
-                || header.key == connect_api::source::UNREAD_ROW_HEADER
+                || [UNREAD_ROW_HEADER, COMPLETE_ROW_HEADER, ROUTED_HEADER]
+                    .contains(&header.key.as_str())
             {
                 let value = self.header.decode(topic, header.value.as_ref(), &[])?;
                 record.headers.push(Header { key: header.key.as_str().into(), value });
@@ -163,18 +167,22 @@ impl Pipeline {
         } else {
             ExtraValues::default()
         };
-        let mut is_truncation = false;
-        for Transform { stage, transformation, predicate, is_negated } in &mut self.transforms {
+        // For a truncate event, whether its table has the topic to itself.
+        let mut truncation = None;
+        for transform in &mut self.transforms {
+            let Transform { stage, transformation, predicate, is_negated, passes_deletes } =
+                transform;
             let failed = |error| stage.failure(error);
             if let Some(predicate) = predicate
                 && predicate.test(&record).map_err(failed)? == *is_negated
             {
                 continue;
             }
-            is_truncation |=
-                self.keeps_truncations && stage.class == UNWRAP && is_truncate_event(&record);
+            if self.keeps_truncations && *passes_deletes && is_truncate_event(&record) {
+                truncation = origin.map(|origin| is_own_topic(&record, &origin.topic));
+            }
             // The event has no row, so only the transforms that route or filter apply to it.
-            if is_truncation && has_key_or_value(transformation.inspects()) {
+            if truncation.is_some() && has_key_or_value(transformation.inspects()) {
                 continue;
             }
             match transformation.apply(record, origin).map_err(failed)? {
@@ -183,11 +191,10 @@ impl Pipeline {
             }
         }
         extra.restore(&mut record);
-        if is_truncation {
+        if let Some(is_own_topic) = truncation {
             record.value = SchemaAndValue::NULL;
-            record
-                .headers
-                .push(Header { key: TRUNCATION_HEADER.into(), value: SchemaAndValue::NULL });
+            let value = SchemaAndValue::schemaless(is_own_topic);
+            record.headers.push(Header { key: TRUNCATION_HEADER.into(), value });
         }
         Ok(Some(record))
     }
@@ -259,6 +266,7 @@ impl Transform {
         Ok(Self {
             stage: Stage { name: "TRANSFORMATION", class: plugin.class },
             transformation: new(&settings)?,
+            passes_deletes: plugin.class == UNWRAP && passes_deletes(&settings),
             predicate: predicate.transpose()?,
             is_negated: connector.values.boolean(&format!("{prefix}negate")),
         })
@@ -273,6 +281,32 @@ fn is_truncate_event(Record { value: data, .. }: &Record) -> bool {
     let name = data.schema.as_ref().and_then(|schema| schema.name.as_deref());
     name.is_some_and(|name| name.ends_with(".Envelope"))
         && data.value.get("op").and_then(Value::as_str) == Some("t")
+}
+
+/// Whether no router in the source can have sent other tables to the event's topic. Debezium does
+/// not mark such an event, so the topic must also be named after the table.
+fn is_own_topic(event: &Record, topic: &str) -> bool {
+    let letters = |text: &str| String::from_iter(text.chars().filter(char::is_ascii_alphanumeric));
+    let part = |name| event.value.value.get("source")?.get(name)?.as_str();
+    // MySQL has a database in place of a schema.
+    let parts = [part("name"), part("schema").or(part("db")), part("table")];
+    let name: Option<String> = parts.into_iter().collect();
+    event.headers.iter().all(|header| header.key != ROUTED_HEADER)
+        && name.is_some_and(|name| letters(topic).ends_with(&letters(&name)))
+}
+
+/// Whether [`UNWRAP`] with these settings sends a record without a value for a delete.
+fn passes_deletes(settings: &ConfigMap) -> bool {
+    let get = |key| settings.get(key).map(|value| value.trim().to_lowercase());
+    match (
+        get("delete.tombstone.handling.mode"),
+        get("delete.handling.mode"),
+        get("drop.tombstones"),
+    ) {
+        (Some(mode), ..) => mode != "drop" && mode != "rewrite",
+        (None, None, None) => true,
+        (None, mode, drops) => mode.as_deref() == Some("none") || drops.as_deref() == Some("false"),
+    }
 }
 
 fn wrong_type(plugin: &Plugin) -> Error {

@@ -9,10 +9,20 @@ use super::{Anchor, Entry, ExtraValues, MARK, NAMELESS, Role, is_choice, rebuilt
 impl ExtraValues {
     pub(super) fn collect(&self, data: &mut SchemaAndValue) {
         let Some(schema) = data.schema.take() else { return };
+        let mut entries = Vec::new();
         *data = match take(&mut data.value) {
-            Value::Struct(fields) => self.collect_struct(fields, &mut Vec::new()),
+            Value::Struct(fields) => self.collect_struct(fields, &mut entries),
             value => SchemaAndValue::new(unmarked(&schema), value),
         };
+        entries.retain(|entry| entry.is_essential);
+        if let (Some(container), Value::Struct(fields)) = (&self.container, &data.value)
+            && fields.schema().field(&container.name).is_none()
+            && let Some(json) = json_object(entries)
+        {
+            let members = fields.iter().map(|(field, value)| (field.clone(), value.clone()));
+            let members = members.chain([(container.clone(), json.into())]).collect();
+            *data = rebuilt(fields.schema(), members);
+        }
     }
 
     /// Adds the surviving values to `entries`, unless the struct has the extra field for them.
@@ -25,7 +35,10 @@ impl ExtraValues {
             let mut found = unchanged.map(|anchor| anchor.entries.clone()).unwrap_or_default();
             let member = match (anchor.map(|anchor| &anchor.role), value) {
                 (Some(Role::Undeclared), _) => None,
-                (Some(Role::Substitute(schema, value)), _) => Some((schema.clone(), value.clone())),
+                (Some(Role::Substitute(schema, value)), _) => {
+                    found.iter_mut().for_each(|entry| entry.is_essential = true);
+                    Some((schema.clone(), value.clone()))
+                }
                 (Some(Role::Container), _) if unchanged.is_some() => {
                     container = Some(members.len());
                     Some((unmarked(&field.schema), Value::Null))

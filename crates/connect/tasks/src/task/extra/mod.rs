@@ -10,6 +10,9 @@
 //! After the transforms, the stand-ins and the marks are removed, and the extra field is filled
 //! again under the new names of the fields.
 //!
+//! If the transforms have removed the extra field, it returns only for the declared fields that
+//! would otherwise be null.
+//!
 //! Invariant: an extra value is delivered only if its field has left the transforms with the mark
 //! and with an unchanged value, so whatever hides the field also hides the extra value.
 
@@ -32,6 +35,8 @@ const NAMELESS: &str = "\0";
 #[derive(Default)]
 pub(super) struct ExtraValues {
     anchors: Vec<Anchor>,
+    /// The extra field as the converter has added it.
+    container: Option<Field>,
 }
 
 /// A marked field.
@@ -60,6 +65,8 @@ struct Entry {
     json: String,
     /// The order in the extra field.
     rank: usize,
+    /// Whether it is the only form of a declared field's value.
+    is_essential: bool,
 }
 
 impl ExtraValues {

@@ -21,13 +21,19 @@ impl ExtraValues {
             return;
         }
         let entries = members.into_iter().enumerate();
-        let entries = entries.map(|(rank, (pointer, json))| Entry { pointer, json, rank });
+        let entries = entries.map(|(rank, (pointer, json))| Entry {
+            pointer,
+            json,
+            rank,
+            is_essential: false,
+        });
         let mut declared = Vec::from_iter(fields.iter().map(|it| (it.0.clone(), it.1.clone())));
         declared.pop();
         let mut members = self.members(fields.schema(), declared, entries.collect(), 0);
         let (schema, value) =
             self.mark(&container.schema, Role::Container, "{}".into(), Vec::new());
         members.push((Field::new(container.name.clone(), schema), value));
+        self.container = Some(container.clone());
         *data = rebuilt(fields.schema(), members);
     }
 
@@ -94,8 +100,12 @@ impl ExtraValues {
             let schema = SchemaBuilder { default: Value::Null, ..field.schema.to_builder() };
             (Field::new(field.name.clone(), schema.optional().build()), Value::Null)
         });
-        let parts =
-            parts.into_iter().map(|(name, json)| Entry { pointer: step_to(&name), json, rank });
+        let parts = parts.into_iter().map(|(name, json)| Entry {
+            pointer: step_to(&name),
+            json,
+            rank,
+            is_essential: false,
+        });
         let schema = Schema::optional(Type::Struct(Vec::new()));
         let members = self.members(&schema, empty.collect(), parts.collect(), depth + 1);
         let (fields, values) = members.into_iter().unzip();

@@ -57,11 +57,11 @@ fn exactly_the_values_of_hidden_fields_are_removed() {
         ("HoistField field=h | Flatten | ReplaceField exclude=h.user.id,h.a/b.tip", "13457"),
         ("ReplaceField renames=card:c,_klamm_extra:e | MaskField fields=c", "123567"),
         ("ReplaceField include=user,_klamm_extra", "12"),
-        ("ReplaceField exclude=_klamm_extra", ""),
+        ("ReplaceField exclude=_klamm_extra", "24"),
         ("MaskField fields=_klamm_extra", ""),
         ("HeaderFrom fields=user headers=h operation=move", "34567"),
         ("HoistField field=h | ExtractField field=h", "1234567"),
-        ("ExtractField field=user", ""),
+        ("ExtractField field=user", "2"),
     ] {
         let text = transformed(chain).value.value.to_string();
         let found = ('1'..='7').filter(|digit| text.contains(&format!("v{digit}")));
