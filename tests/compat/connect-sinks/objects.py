@@ -51,17 +51,23 @@ def multipart_upload(stage: Stage) -> None:
 
 
 def write_only_bucket_resumes_and_refuses_a_replay(stage: Stage) -> None:
-    """The first upload arrives although its task has failed."""
+    """The first upload arrives, but its response is an error, and its task is stopped."""
     config = stage.s3_config("blind") | {"store.url": stage.amazon.url, "s3.bucket.name": "blind", "flush.size": 2}
     stage.produce("blind", [(None, n) for n in range(4)])
-    stage.amazon.refusals["blind"] = (403, "AccessDenied")
-    stage.worker.put("blind", config)
-    stage.expect_failure("blind", "AccessDenied")
+    stage.amazon.refusals["blind"] = (500, "InternalError")
+    stage.worker.put("blind", config | {"retry.backoff.ms": 5000})
     path = "/blind/topics/blind/partition=0/blind+0+0000000000.json"
+    expect("the upload", lambda: path in stage.amazon.refused, True)
+    stage.worker.stop_connector("blind")
     stage.amazon.uploads[path] = (Message(), stage.amazon.refused[path])
     del stage.amazon.refusals["blind"]
+    stage.worker.call("PUT", connector_path("blind", "/resume"))
     expect("the offset", lambda: stage.committed("blind"), 4)
+    # A refused upload has stored nothing, so the restarted task must not take the old object for it.
+    stage.amazon.refusals["blind"] = (403, "AccessDenied")
     stage.worker.put("blind-replay", config | {"flush.size": 3})
+    stage.expect_failure("blind-replay", "AccessDenied")
+    del stage.amazon.refusals["blind"]
     for _ in ("replay", "restart"):
         stage.expect_failure("blind-replay", "lacks s3:GetObject to compare")
         stage.worker.stop_connector("blind-replay")

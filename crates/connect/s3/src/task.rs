@@ -79,14 +79,14 @@ impl S3SinkTask {
                     tokio::time::sleep(self.retry_backoff).await;
                     return Err(error);
                 }
-                Some(error) if error.is_permanent() => {
-                    let (commits, _) = self.buffer.publishable(usize::MAX);
+                Some(error) => {
+                    let commits = self.buffer.last_commits();
                     if let Err(failure) = self.context.commit_with_metadata(commits).await {
-                        tracing::warn!("store that an object's name is taken: {failure}");
+                        tracing::warn!("store that an object was not uploaded: {failure}");
                     }
-                    return Err(error);
+                    let is_permanent = error.is_permanent();
+                    return Err(if is_permanent { error } else { Error::failed(error.message) });
                 }
-                Some(error) => return Err(Error::failed(error.message)),
             }
         }
     }

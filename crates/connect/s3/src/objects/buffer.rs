@@ -34,6 +34,8 @@ struct Partition {
     /// The chunk that a former task may have published, until this task has published one.
     inherited: Option<Extent>,
     closed: VecDeque<(Extent, Vec<Object>)>,
+    /// Whether an object of the first closed chunk has been published.
+    is_partly_published: bool,
     open: Option<Chunk>,
 }
 
@@ -135,6 +137,19 @@ impl Buffer {
         }
     }
 
+    /// The extents to commit before the task fails. A chunk of which the bucket certainly has
+    /// nothing is marked, so that a successor takes no existing object for its upload.
+    pub(crate) fn last_commits(&mut self) -> Commits {
+        for partition in self.partitions.values_mut() {
+            partition.drop_published();
+            let is_sent = |it: &Object| it.may_be_uploaded || it.progress == Progress::Published;
+            if let Some((extent, objects)) = partition.closed.front_mut() {
+                extent.is_taken |= !partition.is_partly_published && !objects.iter().any(is_sent);
+            }
+        }
+        self.publishable(usize::MAX).0
+    }
+
     /// The next objects to publish, and the extents that must be committed before.
     pub(crate) fn publishable(&mut self, count_max: usize) -> (Commits, Vec<&mut Object>) {
         let (mut commits, mut selected) = (Commits::new(), Vec::new());
@@ -229,12 +244,14 @@ impl Partition {
     /// The objects of a chunk are published from the last to the first.
     fn drop_published(&mut self) {
         while let Some((_, objects)) = self.closed.front_mut() {
-            while objects.pop_if(|object| object.progress == Progress::Published).is_some() {}
+            while objects.pop_if(|object| object.progress == Progress::Published).is_some() {
+                self.is_partly_published = true;
+            }
             if !objects.is_empty() {
                 return;
             }
             self.closed.pop_front();
-            self.inherited = None;
+            (self.inherited, self.is_partly_published) = (None, false);
         }
     }
 }

@@ -16,8 +16,9 @@ pub(super) struct Extent {
     /// The time of the clock at the first record, which can decide the directory.
     pub(super) start_ms: i64,
     pub(super) last_epoch: Option<i32>,
-    /// Whether a task has found other records under one of the chunk's names. Without this mark,
-    /// a successor that may not read the bucket would take that object for the task's upload.
+    /// Whether a task has found other records under one of the chunk's names, or has failed before
+    /// any upload. Without this mark, a successor that may not read the bucket would take an
+    /// existing object for the task's upload.
     pub(super) is_taken: bool,
 }
 

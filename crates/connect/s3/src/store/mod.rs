@@ -15,7 +15,9 @@ use futures_util::future::join_all;
 use hyper::header::{HeaderMap, HeaderName, HeaderValue, IF_NONE_MATCH};
 use object_store::aws::AmazonS3Builder;
 use object_store::multipart::MultipartStore;
-use object_store::{Attribute, Attributes, ClientOptions, ObjectStore, PutMode, PutOptions};
+use object_store::{
+    Attribute, Attributes, ClientOptions, ObjectStore, PutMode, PutOptions, RetryConfig,
+};
 use objects::aws::{CredentialsConfig, amazon_endpoint, bucket_endpoint, summarize};
 use objects::http::Http;
 
@@ -47,6 +49,9 @@ pub(crate) trait Store: ObjectStore + MultipartStore {}
 pub(crate) struct Bucket {
     /// For the requests that create an object, which alone may have the ACL's header.
     pub(crate) creating: Arc<dyn Store>,
+    /// As `creating`, without retries. If a response is lost, a hidden retry would find the object
+    /// that the first attempt has stored, and a sink that may not read could not recognize it.
+    pub(crate) creating_once: Arc<dyn Store>,
     pub(crate) continuing: Arc<dyn Store>,
     /// To complete an upload with checksums, S3 needs the key of SSE-C, which `object_store` omits.
     pub(crate) completing: Arc<dyn Store>,
@@ -77,16 +82,19 @@ impl Bucket {
             let invalid = || Error::config("AWS_ENDPOINT_URL_S3 or AWS_ENDPOINT_URL is invalid");
             builder = builder.with_endpoint(bucket_endpoint(url, subdomain).ok_or_else(invalid)?);
         }
-        let build = |headers| {
+        let build_with = |builder: &AmazonS3Builder, headers| {
             let options = ClientOptions::new().with_default_headers(headers);
             let store = builder.clone().with_client_options(options).build().map(Arc::new);
             store.map_err(|error| Error::config(format!("configure the S3 client: {error}")))
         };
+        let build = |headers| build_with(&builder, headers);
+        let once = builder.clone().with_retry(RetryConfig { max_retries: 0, ..Default::default() });
         let acl = config.acl.clone().map(|acl| (HeaderName::from_static("x-amz-acl"), acl));
         let mut if_absent = config.customer_key.clone();
         if_absent.insert(IF_NONE_MATCH, HeaderValue::from_static("*"));
         Ok(Self {
-            creating: build(HeaderMap::from_iter(acl))?,
+            creating: build(HeaderMap::from_iter(acl.clone()))?,
+            creating_once: build_with(&once, HeaderMap::from_iter(acl))?,
             continuing: build(HeaderMap::new())?,
             completing: build(config.customer_key.clone())?,
             completing_if_absent: build(if_absent)?,
@@ -126,8 +134,10 @@ impl Bucket {
                 self.accept_existing(object).await.map(|()| false)
             }
             Err(error) => {
-                // The store may have executed a request whose response is lost.
-                object.may_be_uploaded |= matches!(error, Generic { .. });
+                // The store may have executed a request whose response is lost, but not one that it
+                // has throttled.
+                object.may_be_uploaded |=
+                    matches!(error, Generic { .. }) && !has_status(&error, "503");
                 Err(classify(error))
             }
         }
@@ -153,7 +163,9 @@ impl Bucket {
         }
         let payload = body.parts.front().cloned().unwrap_or_default();
         let options = PutOptions { mode, ..attributes(*lineage).into() };
-        self.creating.put_opts(path, payload, options).await.map(drop)
+        let is_write_only = self.is_write_only.load(Ordering::Relaxed);
+        let creating = if is_write_only { &self.creating_once } else { &self.creating };
+        creating.put_opts(path, payload, options).await.map(drop)
     }
 
     pub(crate) async fn upload_parts(&self, object: &mut Object) -> Result<()> {

@@ -45,6 +45,7 @@ impl World {
     pub(super) fn task(self: &Arc<Self>, settings: &str) -> S3SinkTask {
         let bucket = Bucket {
             creating: self.store.clone(),
+            creating_once: self.store.clone(),
             continuing: self.store.clone(),
             completing: self.store.clone(),
             completing_if_absent: self.store.clone(),
