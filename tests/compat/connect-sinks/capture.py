@@ -185,6 +185,21 @@ def truncate_needs_a_single_partition(stage: Stage) -> None:
     stage.expect_rows("TABLE spread_copy ORDER BY 1", "1\n2")
 
 
+def truncate_spares_other_shards_and_deleted_rows(stage: Stage) -> None:
+    router = {"transforms": "r", "transforms.r.type": "org.apache.kafka.connect.transforms.RegexRouter", "transforms.r.regex": "(.*)_2"}
+    stage.db.sql("CREATE TABLE shard (id int PRIMARY KEY); CREATE TABLE shard_2 (LIKE shard INCLUDING ALL); INSERT INTO shard VALUES (1)")
+    keys = {"skipped.operations": "none", "table.include.list": "public.shard,public.shard_2", "transforms.r.replacement": "$1"}
+    start_copy(stage, "shard", router | keys, {})
+    stage.db.sql("CREATE TABLE history (id int PRIMARY KEY); INSERT INTO history VALUES (1)")
+    start_copy(stage, "history", {"skipped.operations": "none"}, {"transforms.row.delete.tombstone.handling.mode": "rewrite"})
+    for table in ("shard", "history"):
+        stage.expect_rows(f"SELECT id FROM {table}_copy", "1")
+    stage.db.sql("TRUNCATE shard, history; INSERT INTO history VALUES (2)")
+    stage.expect_failure("shard", "source tables may feed")
+    stage.expect_rows("TABLE shard_copy", "1")
+    stage.expect_rows("SELECT id FROM history_copy ORDER BY 1", "1\n2")
+
+
 @contextmanager
 def typed(stage: Stage, example: Path, **variables: str) -> Iterator[Callable[[str], str]]:
     """Runs an example, and types the statements of its README into its psql. The result runs more."""
@@ -229,4 +244,5 @@ def outbox_example(stage: Stage) -> None:
     assert events == readme_block(folder, "text"), events
 
 
-CHECKS = [types_survive_capture, shapes_need_no_postgis, truncate_needs_a_single_partition, example, outbox_example]
+CHECKS = [types_survive_capture, shapes_need_no_postgis, truncate_needs_a_single_partition, truncate_spares_other_shards_and_deleted_rows]
+CHECKS += [example, outbox_example]

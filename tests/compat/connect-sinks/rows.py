@@ -157,6 +157,14 @@ def extra_values_need_no_column(stage: Stage) -> None:
     stage.expect_rows("TABLE extra ORDER BY 1", '1|4|\n2|3|{"/b": 1}')
     stage.expect_rows("TABLE fixed ORDER BY 1", "1|4\n2|3")
     stage.expect_log('table "fixed" lacks the jsonb column')
+    # A value that only the extra column could hold must not become null.
+    stage.db.sql("CREATE TABLE partial (LIKE fixed INCLUDING ALL)")
+    lost = {"_klamm_extra": (extra["_klamm_extra"][0], '{"/a": 9223372036854775808}')}
+    stage.produce("partial", [keyed(1, a=({"type": "int32", "optional": True}, None), **lost)])
+    stage.jdbc_sink("partial", UPSERT)
+    stage.expect_failure("partial", "the field a", "ALTER TABLE")
+    stage.db.sql("ALTER TABLE partial ADD _klamm_extra jsonb")
+    stage.expect_rows("TABLE partial", '1||{"/a": 9223372036854775808}')
     # A view can get no column, and keeps its table's columns from being widened.
     stage.db.sql("CREATE TABLE viewed (id int PRIMARY KEY, a int); CREATE VIEW in_view AS TABLE viewed")
     extra["_klamm_extra"] = (extra["_klamm_extra"][0], r'{"/b": "\u0000"}')

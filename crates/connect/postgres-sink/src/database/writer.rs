@@ -19,7 +19,9 @@ use super::catalog::Catalog;
 use super::offsets::{Ranges, StoredOffsets, partition_of};
 use super::session::Session;
 use crate::config::SinkConfig;
-use crate::sql::{Batch, Layout, MISSING_VALUE, Mapping, is_truncation, truncation_error};
+use crate::sql::{
+    Batch, Layout, MISSING_VALUE, Mapping, has_shared_topic, is_truncation, truncation_error,
+};
 
 pub(crate) struct Writer {
     pub(crate) config: SinkConfig,
@@ -66,6 +68,7 @@ impl Writer {
         for record in records.iter().filter(|it| is_truncation(&it.record)) {
             let second = [TopicPartition::new(&*record.origin.topic, 1)];
             if !self.config.has_topic_per_table
+                || has_shared_topic(&record.record)
                 || !self.context.topic_ids(&second).await?.is_empty()
             {
                 return Err(truncation_error(record));

@@ -8,6 +8,7 @@ use std::ops::Range;
 
 use connect_api::data::Value;
 use connect_api::sink::SinkRecord;
+use connect_api::source::COMPLETE_ROW_HEADER;
 use connect_api::{Error, Record, Result};
 
 use connect_postgres::quote_literal;
@@ -94,6 +95,7 @@ impl<'a> Batch<'a> {
         {
             return Err(Error::data(format!("the key column {} is null", key.name)));
         }
+        super::extra::check(layout, record, self.mapping)?;
         let mut key_end = None;
         match self.mapping.insert_mode {
             _ if layout.is_delete() => writer.write_delete()?,
@@ -227,7 +229,9 @@ impl RowWriter<'_> {
     /// Debezium's placeholder stands for the value that the row has already.
     fn write_value(&mut self, column: &Column) -> Result<()> {
         let value = column.value(self.record, self.mapping);
-        if !is_placeholder(&value, &self.mapping.placeholder) {
+        if !is_placeholder(&value, &self.mapping.placeholder)
+            || self.record.record.headers.iter().any(|it| it.key == COMPLETE_ROW_HEADER)
+        {
             return self.write_constant(column, &value);
         }
         let name = &column.name;
@@ -235,7 +239,8 @@ impl RowWriter<'_> {
             InsertMode::Insert => {
                 return Err(Error::data(format!(
                     "the record has only a placeholder for column {name}; set REPLICA IDENTITY \
-                     FULL on the source table. To store the placeholder itself, set \
+                     FULL on the source table, unless it has a generated column. \
+                     To store the placeholder itself, set \
                      klamm.unavailable.value.placeholder to an empty value"
                 )));
             }

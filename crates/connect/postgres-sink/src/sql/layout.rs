@@ -228,9 +228,7 @@ fn key_columns(mapping: &Mapping, record: &Record) -> Result<Vec<Column>> {
         (KeyMode::RecordValue, ..) => {
             key_fields(mapping, &record.value, "value", Source::ValueField)
         }
-        (KeyMode::RecordKey, Value::Null, _) => Err(Error::data(
-            "the key is null, and pk.mode is record_key; does the source have a key?",
-        )),
+        (KeyMode::RecordKey, Value::Null, _) => Err(null_key_error(record)),
         (KeyMode::RecordKey, Value::Struct(_), _) | (KeyMode::RecordKey, _, None) => {
             key_fields(mapping, &record.key, "key", Source::KeyField)
         }
@@ -239,6 +237,17 @@ fn key_columns(mapping: &Mapping, record: &Record) -> Result<Vec<Column>> {
             _ => Err(Error::data("the key is not a struct, so pk.fields must name one column")),
         },
     }
+}
+
+fn null_key_error(record: &Record) -> Error {
+    let fields = record.value.value.as_struct().into_iter().flat_map(|fields| fields.iter());
+    let nulls = fields.filter(|(_, value)| value.is_null()).map(|(field, _)| field.name.as_str());
+    Error::data(format!(
+        "the key is null, and pk.mode is record_key. The source table has no key, or its unique \
+         index has one of the null fields {:?}; remove its topic from this sink. To copy the \
+         table, give it a primary key, delete its topic and its copy, and take a snapshot",
+        Vec::from_iter(nulls)
+    ))
 }
 
 fn key_fields(
@@ -252,11 +261,6 @@ fn key_fields(
     let column = |at: usize| Column::new(mapping, &fields[at].name, &fields[at].schema, source(at));
     if fields.is_empty() {
         return Err(Error::data(format!("the {part} has no field for the primary key")));
-    }
-    if part == "key" && fields.iter().any(|field| is_extra_field(&field.name)) {
-        connect_api::drops::report("differing-column", || {
-            "a key has values that its schema lacks, and which no column gets".to_owned()
-        });
     }
     if mapping.key_fields.is_empty() {
         return (0..fields.len())

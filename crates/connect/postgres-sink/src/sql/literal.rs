@@ -115,6 +115,19 @@ impl Literals {
             (Value::Array(items), _) if types.column.is_array => {
                 self.write_array(out, items, types)
             }
+            _ => self.write_composite(out, value, types),
+        }
+    }
+
+    /// Writes a struct, a map, or an array for a column that is not one.
+    fn write_composite(
+        &self,
+        out: &mut String,
+        value: &Value,
+        types: Conversion<'_>,
+    ) -> fmt::Result {
+        let family = types.column.family;
+        match (value, types.field) {
             (Value::Struct(_), FieldType::VariableScaleDecimal) => write_decimal(
                 out,
                 &debezium::variable_scale_decimal(value).ok_or(fmt::Error)?,
@@ -138,7 +151,7 @@ impl Literals {
                     value.get("wkb").and_then(Value::as_bytes).ok_or(fmt::Error)?,
                 )
             }
-            (Value::Array(_) | Value::Map(_) | Value::Struct(_), _) => {
+            _ => {
                 let json = json(value, types.schema, self.nulls).ok_or(fmt::Error)?;
                 if family == Family::Hstore {
                     write_hstore(out, &json)

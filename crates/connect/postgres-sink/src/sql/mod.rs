@@ -5,6 +5,7 @@
 
 mod batch;
 mod debezium;
+mod extra;
 mod interval;
 mod layout;
 mod literal;
@@ -26,5 +27,7 @@ pub(crate) use names::Names;
 pub(crate) use placeholder::MISSING_VALUE;
 pub(crate) use relaxing::Declaration;
 pub(crate) use table::{CREATED_COMMENT, Table, TableColumn};
-pub(crate) use truncation::{has_topic_per_table, is_truncation, truncation_error};
+pub(crate) use truncation::{
+    has_shared_topic, has_topic_per_table, is_truncation, truncation_error,
+};
 pub(crate) use types::ColumnType;

@@ -12,8 +12,9 @@ use super::types::FieldType;
 
 /// The error for a row that the table lacks.
 pub(crate) const MISSING_VALUE: &str = "the record has only a placeholder for a value that the \
-    target lacks; copy the row from the source table, and set REPLICA IDENTITY FULL on that table. \
-    If the source has deleted the row since, insert any row with its key";
+    target lacks; copy the row from the source table, and set REPLICA IDENTITY FULL on that table \
+    unless it has a generated column. If the source has deleted the row since, insert any row \
+    with its key";
 /// The form of the default placeholder in a `uuid[]`: its name-based UUID.
 const UUID_PLACEHOLDER: &str = "b68a35a7-17ad-35b3-af2a-ae46edb4545a";
 

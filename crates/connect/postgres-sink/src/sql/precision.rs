@@ -3,6 +3,8 @@
 //! A constant has no type, so the column's input function reads it, and no cast applies. That
 //! function rejects a fraction for an integer, excess bits, and host bits for a `cidr`.
 
+use std::borrow::Cow;
+
 use connect_api::data::BigDecimal;
 
 use super::interval;
@@ -91,6 +93,7 @@ impl Precision {
 
     /// Whether any value in a constant is rounded or cut.
     pub(super) fn rounds(self, constant: &str, is_array: bool) -> bool {
+        let constant = &*without_bounds(constant, is_array);
         let mut values = constant.split(['\'', '"', '{', '}', ',', '\\']);
         let any_text = |length: usize, is_cut: &dyn Fn(&str) -> bool| {
             constant.len() > length && texts(constant, is_array).iter().any(|it| is_cut(it))
@@ -124,6 +127,16 @@ impl Precision {
                 !matches!(it.as_bytes(), [] | [_] | [b'\\', b'0'..=b'3', b'0'..=b'7', b'0'..=b'7'])
             }),
         }
+    }
+}
+
+/// Removes the bounds that an array's text may start with, as in `'[0:1]={1,2}'`.
+fn without_bounds(constant: &str, is_array: bool) -> Cow<'_, str> {
+    match is_array.then(|| constant.split_once("]={")).flatten() {
+        Some((bounds, rest)) if bounds.trim_start_matches('E').starts_with("'[") => {
+            format!("'{{{rest}").into()
+        }
+        _ => constant.into(),
     }
 }
 
@@ -211,6 +224,8 @@ mod tests {
             ("name", -1, names[0].as_str(), names[1].as_str()),
             ("char", -1, r"E'\\101'", "'é'"),
             ("_char", -1, r#"'{"a",NULL}'"#, "'{ab}'"),
+            ("_char", -1, "'[0:0]={a}'", "'[0:0]={ab}'"),
+            ("_time", 0, "'[-1:-1]={04:05:06}'", "'[-1:-1]={04:05:06.7}'"),
         ] {
             let precision = Precision::of(name.trim_start_matches('_'), modifier);
             let rounds = |constant| precision.rounds(constant, name.starts_with('_'));

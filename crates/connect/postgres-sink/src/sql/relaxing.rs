@@ -4,9 +4,10 @@
 //! that holds all its values. Any other change is advice in an error.
 
 use connect_api::Error;
-use connect_api::data::{Schema, Type};
+use connect_api::data::{Schema, Type, Value};
 use connect_api::sink::SinkRecord;
 use connect_postgres::DatabaseError;
+use serde_json::value::RawValue;
 
 use super::layout::{Column, Layout};
 use super::mapping::{InsertMode, Mapping};
@@ -15,7 +16,6 @@ use super::types::sql_type;
 
 const NOT_NULL_VIOLATION: &str = "23502";
 const UNIQUE_VIOLATION: &str = "23505";
-const UNTRANSLATABLE_CHARACTER: &str = "22P05";
 const NO_MATCHING_CONSTRAINT: &str = "42P10";
 /// The length header that the modifier of a `numeric` includes.
 const MODIFIER_OFFSET: i32 = 4;
@@ -79,10 +79,15 @@ impl Table {
             NO_MATCHING_CONSTRAINT => {
                 let keys =
                     Vec::from_iter(layout.keys.iter().map(|key| key.name.as_str())).join(",");
-                Error::failed(format!("{error}; give the table the primary key ({keys})"))
+                Error::failed(format!(
+                    "{error}; give the table the primary key ({keys}): drop its former key, and \
+                     run `ALTER TABLE {} ADD PRIMARY KEY ({keys})`",
+                    layout.table
+                ))
             }
-            UNTRANSLATABLE_CHARACTER => self.explain_nul(layout, mapping, record, error),
-            _ if code.starts_with("22") => self.explain_type(layout, mapping, error),
+            _ if code.starts_with("22") => self
+                .explain_jsonb(layout, mapping, record, error)
+                .unwrap_or_else(|| self.explain_type(layout, mapping, error)),
             _ => Error::data(error.to_string()),
         }
     }
@@ -92,7 +97,9 @@ impl Table {
         let retypings = layout.columns().filter_map(|column| {
             let declared = &self.0.get(&column.name)?.declaration;
             let wanted = sql_type(&column.schema);
-            let is_meant = error.message.contains(&declared.type_label);
+            // `json` holds every value of `jsonb`.
+            let is_meant = error.message.contains(&declared.type_label)
+                && (&*declared.type_name, wanted) != ("json", "jsonb");
             let wider = wider_type(declared, column);
             let new =
                 wider.or((declared.type_name != wanted).then_some(wanted)).filter(|_| is_meant)?;
@@ -108,25 +115,22 @@ impl Table {
         if is_created { Error::failed(text) } else { Error::data(text) }
     }
 
-    /// `json` keeps the escape sequence of the character NUL, which `jsonb` refuses.
-    fn explain_nul(
+    /// The error for JSON that only the type `json` can hold, if the row has any.
+    fn explain_jsonb(
         &self,
         layout: &Layout<'_>,
         mapping: &Mapping,
         record: &SinkRecord,
         error: &DatabaseError,
-    ) -> Error {
+    ) -> Option<Error> {
         let columns = Vec::from_iter(layout.columns().filter(|column| {
-            let text = column.value(record, mapping).to_string();
             self.0.get(&column.name).is_some_and(|it| it.declaration.type_name == "jsonb")
-                && (text.contains(r"\u0000") || text.contains('\0'))
+                && needs_json(&column.value(record, mapping))
         }));
-        let Some(statement) = alter(layout, columns.iter().map(|it| retype(it, "json"))) else {
-            return Error::data(error.to_string());
-        };
-        let text = format!("{error}; jsonb cannot hold the character NUL, so run `{statement}`");
+        let statement = alter(layout, columns.iter().map(|it| retype(it, "json")))?;
+        let text = format!("{error}; jsonb cannot hold this JSON, so run `{statement}`");
         let is_created = columns.iter().any(|it| it.exact_type.is_some());
-        if is_created { Error::failed(text) } else { Error::data(text) }
+        Some(if is_created { Error::failed(text) } else { Error::data(text) })
     }
 
     /// For the columns that `layout` can leave null. A `message` of the server selects one.
@@ -150,6 +154,19 @@ impl Table {
         actions.sort_unstable();
         actions.into_iter()
     }
+}
+
+/// Whether a value has the character NUL, an unpaired surrogate or a huge number. The last two are
+/// valid JSON that cannot be parsed into a tree.
+fn needs_json(value: &Value) -> bool {
+    if let Value::Array(items) = value {
+        return items.iter().any(needs_json);
+    }
+    let text = value.to_string();
+    text.contains(r"\u0000")
+        || text.contains('\0')
+        || serde_json::from_str::<Box<RawValue>>(&text).is_ok()
+            && serde_json::from_str::<serde_json::Value>(&text).is_err()
 }
 
 /// The type to advise for a column that rounds the values of its field.

@@ -105,6 +105,9 @@ impl Table {
                 {
                     column.column_type.family = Family::Shape;
                 }
+                // The first record had its array as text, so the others get that syntax too.
+                column.column_type.is_array |= column.column_type.family == Family::Text
+                    && matches!(column.schema.kind, Type::Array(_));
             }
         }
         layout.values.retain(|column| !self.0[&column.name].is_generated);
@@ -117,8 +120,8 @@ impl Table {
         let (table, mut hazards) = (&layout.table, Vec::new());
         if layout.omits_extra_values {
             hazards.push(format!(
-                "table {table} lacks the jsonb column {EXTRA_COLUMN}, so it loses the values that \
-                 the records' schema cannot hold; add that column"
+                "table {table} lacks the jsonb column {EXTRA_COLUMN}, so it omits the properties \
+                 that the records' schema does not declare"
             ));
         }
         let written: HashSet<_> = layout.columns().map(|column| &column.name).collect();

@@ -29,11 +29,16 @@ pub(crate) fn is_truncation(record: &Record) -> bool {
     record.value.value.is_null() && record.headers.iter().any(|it| it.key == TRUNCATION_HEADER)
 }
 
+/// Whether a router in the source may have sent other tables to the truncation's topic.
+pub(crate) fn has_shared_topic(record: &Record) -> bool {
+    record.headers.iter().any(|it| it.key == TRUNCATION_HEADER && it.value.value == false.into())
+}
+
 /// The error for a truncation whose table may have the rows of other partitions.
 pub(crate) fn truncation_error(SinkRecord { origin, .. }: &SinkRecord) -> Error {
     Error::permanent(format!(
-        "offset {} of topic {} truncates its table, but other partitions or topics may feed that \
-         table; set klamm.truncate.enabled=false, and delete the stale rows",
+        "offset {} of topic {} truncates its table, but other partitions, topics or source \
+         tables may feed that table; set klamm.truncate.enabled=false, and delete the stale rows",
         origin.offset, origin.topic
     ))
 }

@@ -61,7 +61,11 @@ impl FieldType {
         }
         let time = |units_per_second| Self::Time { units_per_second };
         let timestamp = |units_per_second| Self::Timestamp { units_per_second };
-        match schema.name.as_deref().unwrap_or_default() {
+        // A masked or truncated field keeps its name, but is no longer a value of that type.
+        let is_masked =
+            ["masked", "truncateLength"].iter().any(|it| schema.parameter_value(it).is_some());
+        let is_text = is_masked && schema.kind == Type::String;
+        match schema.name.as_deref().filter(|_| !is_text).unwrap_or_default() {
             Schema::DECIMAL => Self::Named("numeric"),
             Schema::DATE | "io.debezium.time.Date" => Self::Date,
             Schema::TIME | "io.debezium.time.Time" => time(1_000),
