@@ -17,6 +17,8 @@ ROUTER = {
     "transforms.t.table.fields.additional.placement": "absent:header",
 }
 
+# With this mode, an altered table gets a warning instead of a snapshot.
+WARNINGS_ONLY = {"snapshot.mode": "no_data", "klamm.wal.check.interval.ms": 100}
 # `@` stands for a prefix.
 ALTERED_TABLES = """CREATE TYPE @mood AS ENUM ('sad'); CREATE DOMAIN @moods AS @mood[];
     CREATE TABLE @swap (id int PRIMARY KEY); CREATE TABLE @again (id int PRIMARY KEY); CREATE TABLE @moved (id int PRIMARY KEY);
@@ -64,7 +66,7 @@ def check(servers: Servers) -> None:
     def retyped_columns(capture: Capture) -> None:
         """No change follows, neither while the task runs nor after its restart."""
         capture.sql("ALTER TABLE t ADD price numeric(9, 4), ADD at timestamp")
-        capture.start({"klamm.wal.check.interval.ms": 100})
+        capture.start(WARNINGS_ONLY)
         capture.sql("ALTER TABLE t DROP v, ADD n int, ALTER price TYPE numeric(9, 2)")
         expect_count(capture, "retyped-column", 1)
         capture.expect_log("the type of column public.t.price has changed")
@@ -84,7 +86,7 @@ def check(servers: Servers) -> None:
             CREATE TABLE plain (id int PRIMARY KEY, code varchar(3)); CREATE TABLE wide (LIKE plain INCLUDING ALL);
             CREATE TABLE parts (id int PRIMARY KEY, n int) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parts DEFAULT""")
         keys = {"table.exclude.list": "public.part", "publish.via.partition.root": "true", "skipped.operations": "t"}
-        capture.start(keys | {"klamm.wal.check.interval.ms": 100})
+        capture.start(keys | WARNINGS_ONLY)
         capture.sql("VACUUM FULL t; ALTER TABLE wide ALTER code TYPE text; ALTER TABLE parts ALTER n TYPE int USING n + 1")
         expect_rewrites("parts", "parts.n")
         expect_count(capture, "retyped-column", 1)
@@ -103,7 +105,7 @@ def check(servers: Servers) -> None:
         capture.sql("CREATE SCHEMA hidden; CREATE ROLE new_owner")
         capture.sql(";".join(ALTERED_TABLES.replace("@", prefix) for prefix in ("run_", "stop_")))
         keys = {"schema.include.list": "public", "publish.via.partition.root": "true", "publication.autocreate.mode": "all_tables"}
-        capture.start(keys | {"skipped.operations": "t", "klamm.wal.check.interval.ms": 100})
+        capture.start(keys | WARNINGS_ONLY | {"skipped.operations": "t"})
         capture.sql(f"BEGIN; {ALTERATIONS.replace('@', 'run_')}; COMMIT")
         expect_warnings("run_")
         expect_count(capture, "altered-table", len(TABLE_WARNINGS))

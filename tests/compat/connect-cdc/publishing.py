@@ -5,13 +5,15 @@ from concurrent.futures import ThreadPoolExecutor
 from capture import NO_SCHEMAS, Capture, event, run_case
 from incremental import rows
 from pipeline import Servers, expect
+from waiting import until
 
 FAST = {"klamm.wal.check.interval.ms": 100}
 
 
 def check(servers: Servers) -> None:
     cases = [keyless_neighbors, listed_keyless_table, foreign_publication, offset_of_another_mode]
-    cases += [keyed_partitions, keyless_partitions, children, truncated_partitions]
+    cases += [keyed_partitions, keyless_partitions, children, truncated_partitions, migration_at_start]
+    cases += [former_partitions, excluded_partitions, publication_of_inserts, curated_publication]
     with servers.worker("publishing", False, NO_SCHEMAS) as worker, ThreadPoolExecutor(4) as pool:
         worker.wait_until_healthy()
         list(pool.map(lambda case: run_case(servers, worker, case), cases))
@@ -67,7 +69,7 @@ def offset_of_another_mode(capture: Capture) -> None:
     del capture.config["publication.autocreate.mode"]
     capture.put()
     capture.resume()
-    capture.expect_failure("table public.more is not published")
+    capture.expect_failure('ALTER TABLE "public"."more" REPLICA IDENTITY FULL')
     capture.stop()
     capture.sql(f"ALTER TABLE more ADD PRIMARY KEY (id); ALTER PUBLICATION {capture.name} ADD TABLE more")
     capture.resume()
@@ -86,6 +88,24 @@ def keyed_partitions(capture: Capture) -> None:
     records = capture.records(4, "public.parts")
     expect("the events", list(map(event, records)), ["r1", "d1", "-1", "c11"])
     expect("the row", list(records[3]["value"]["after"].items()), [("id", 11), ("v", "a")])
+    capture.put(FAST)
+    capture.sql("CREATE TABLE loaded (LIKE parts INCLUDING ALL); INSERT INTO loaded VALUES (20, 'b')")
+    capture.sql("ALTER TABLE parts ATTACH PARTITION loaded FOR VALUES FROM (20) TO (30)")
+    capture.wait("the attached row is sent", lambda: "r20" in map(event, capture.topics[f"{capture.name}.public.parts"]))
+
+
+def migration_at_start(capture: Capture) -> None:
+    """The migration locks the tables in another order than the publication and the snapshot."""
+    capture.sql("CREATE TABLE u (id int PRIMARY KEY)")
+    migration = "BEGIN; ALTER TABLE u ADD x int; SELECT pg_sleep(4); ALTER TABLE t ADD x int; COMMIT"
+    for keys in ({}, {"snapshot.mode": "initial_only", "topic.prefix": f"{capture.name}.once"}):
+        with ThreadPoolExecutor(1) as pool:
+            migrated = pool.submit(capture.sql, migration)
+            until("the table is locked", lambda: capture.sql("SELECT 1 FROM pg_locks WHERE relation = 'u'::regclass AND mode = 'AccessExclusiveLock'"))
+            capture.put(keys)
+            migrated.result()
+        capture.records(1, "once.public.t" if keys else "public.t")
+        migration = migration.replace(" x ", " y ")
 
 
 def keyless_partitions(capture: Capture) -> None:
@@ -129,3 +149,45 @@ def generated_columns(capture: Capture) -> None:
     expect("the stored column", rows(capture, "stored", 2), [{"n": 1, "twice": 2}, {"n": 2, "twice": 4}])
     expect("the virtual column", rows(capture, "computed", 1), [{"n": 1}])
     capture.expect_log("the virtual column twice allows no other identity")
+
+
+THREE_PARTS = "CREATE TABLE parts (id int PRIMARY KEY) PARTITION BY LIST (id);" + "".join(
+    f"CREATE TABLE part{it} PARTITION OF parts FOR VALUES IN ({it}, 1{it});" for it in (1, 2, 3)
+)
+
+
+def former_partitions(capture: Capture) -> None:
+    """The task reads the changes only after their partitions are gone."""
+    capture.sql(f"{THREE_PARTS} INSERT INTO parts VALUES (13)")
+    capture.start({"table.include.list": "public.parts"})
+    until("the tables are stored", lambda: len(capture.worker.offsets(capture.name)) == 2)
+    capture.stop()
+    capture.sql("INSERT INTO parts VALUES (1), (2)")
+    capture.sql("ALTER TABLE parts DETACH PARTITION part1; DROP TABLE part2")
+    capture.sql("INSERT INTO part1 VALUES (11); INSERT INTO parts VALUES (3)")
+    capture.resume()
+    expect("the events", list(map(event, capture.records(4, "public.parts"))), ["r13", "c1", "c2", "c3"])
+
+
+def excluded_partitions(capture: Capture) -> None:
+    capture.sql(f"{THREE_PARTS} CREATE TABLE kid (PRIMARY KEY (id)) INHERITS (t); INSERT INTO parts VALUES (1); INSERT INTO kid VALUES (5)")
+    capture.start({"table.exclude.list": "public.part1,public.kid"})
+    capture.sql("INSERT INTO parts VALUES (11); INSERT INTO kid VALUES (6); INSERT INTO parts VALUES (2); INSERT INTO t VALUES (2)")
+    capture.expect_events("r1 c2")
+    capture.records(1, "public.part2")
+    expect("the topic of the root", f"{capture.name}.public.parts" in capture.topics, False)
+
+
+def publication_of_inserts(capture: Capture) -> None:
+    capture.sql(f"CREATE PUBLICATION {capture.name} WITH (publish = 'insert')")
+    capture.put()
+    capture.expect_failure("does not publish update")
+    capture.start({"publication.name": "own"})
+
+
+def curated_publication(capture: Capture) -> None:
+    """Without an include list, the task adds nothing to an administrator's publication."""
+    capture.sql(f"CREATE TABLE passwords (id int PRIMARY KEY); CREATE PUBLICATION {capture.name} FOR TABLE t")
+    capture.start(FAST)
+    capture.expect_log("table public.passwords is not in publication")
+    expect("the tables", published(capture), ["t"])

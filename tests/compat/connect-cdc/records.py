@@ -46,6 +46,8 @@ def masked(value: Any, name: str = "") -> Any:
             value = value | {"data_collections": sorted(json.loads(names), key=str)}
         return {key: masked(each, key) for key, each in value.items()}
     if isinstance(value, list):
+        # Only Klamm marks the truncate events of a connector with a router.
+        value = [each for each in value if each != ["__klamm.routed", None]]
         return value[:1] if value[:1] == ["__debezium.context.runId"] else [masked(each) for each in value]
     if VARYING.fullmatch(name) or name == "id" and ":" in str(value):
         return re.sub(r"\d" if "ts_" in name else r"\d+", "#", json.dumps(value))

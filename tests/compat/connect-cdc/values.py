@@ -17,7 +17,8 @@ EMBEDDING = "ARRAY(SELECT random() FROM generate_series(1, 1536))"
 
 def check(servers: Servers) -> None:
     groups = [(NO_SCHEMAS, [masks, masked_key, truncation, later_change, homonymous_types, unique_keys, stale_columns])]
-    groups += [({}, [unusual_values, large_values, shifted_keys, filled_column])]
+    groups[0][1].extend([lasting_masks, misspelt_mask])
+    groups += [({}, [unusual_values, large_values, shifted_keys, filled_column, converted_columns, failed_snapshot, odd_texts])]
     for number, (properties, cases) in enumerate(groups):
         with servers.worker(f"values{number}", False, properties) as worker, ThreadPoolExecutor(4) as pool:
             worker.wait_until_healthy()
@@ -99,6 +100,11 @@ def unique_keys(capture: Capture) -> None:
     capture.sql("INSERT INTO pair VALUES (NULL, 1); INSERT INTO lone VALUES (NULL); UPDATE lone SET a = 1")
     expect("the key that is never null", capture.records(1, "public.pair")[0]["key"], {"b": 1})
     expect("the keys of a nullable index", [it["key"] for it in capture.records(3, "public.lone")], [None, None, {"a": 1}])
+    capture.stop()
+    capture.put({"message.key.columns": "public.lone:a"})
+    capture.resume()
+    capture.sql("INSERT INTO lone VALUES (NULL)")
+    expect("a configured key", capture.records(4, "public.lone")[3]["key"], {"a": None})
 
 
 def stale_columns(capture: Capture) -> None:
@@ -163,3 +169,59 @@ def filled_column(capture: Capture) -> None:
     expect_equal_copy(capture, "t")
     capture.sql("ALTER TABLE t ADD created timestamptz NOT NULL DEFAULT now(); INSERT INTO t VALUES (2)")
     expect_equal_copy(capture, "t")
+
+
+def converted_columns(capture: Capture) -> None:
+    capture.sql("""CREATE TYPE mood AS ENUM ('sad'); ALTER TABLE t ADD n int, ADD m mood; UPDATE t SET v = 'a', n = 1, m = 'sad';
+        CREATE TABLE replica (id int PRIMARY KEY, v text, n int, m text)""")
+    start_copy(capture, "t")
+    capture.put({"klamm.wal.check.interval.ms": 100})
+    expect_equal_copy(capture, "t")
+    for statement in ("ALTER TABLE t ALTER n TYPE int USING n + 1", "ALTER TYPE mood RENAME VALUE 'sad' TO 'glad'"):
+        capture.sql(statement)
+        expect_equal_copy(capture, "t")
+
+
+def failed_snapshot(capture: Capture) -> None:
+    """A snapshot that the task has requested itself fails the task, and is taken after the restart."""
+    user = capture.name
+    capture.sql(f"""CREATE USER {user} REPLICATION PASSWORD 'word'; CREATE TABLE late (id int PRIMARY KEY); INSERT INTO late VALUES (1);
+        ALTER TABLE late ENABLE ROW LEVEL SECURITY; GRANT SELECT ON t, late TO {user}; CREATE PUBLICATION {user} FOR TABLE t, late""")
+    capture.start({"database.user": user, "database.password": "word", "table.include.list": "public.t"})
+    capture.put({"table.include.list": "public.t,public.late"})
+    capture.expect_failure("table public.late needs a snapshot")
+    capture.sql(f"ALTER USER {user} BYPASSRLS")
+    capture.restart()
+    capture.records(1, "public.late")
+
+
+def lasting_masks(capture: Capture) -> None:
+    """A rule survives the renaming of its column, the detaching of its partition, and a restart."""
+    capture.sql("""CREATE TABLE parts (id int PRIMARY KEY, ssn text) PARTITION BY LIST (id); CREATE TABLE part PARTITION OF parts DEFAULT;
+        INSERT INTO parts VALUES (1, 'secret'); UPDATE t SET v = 'secret'""")
+    capture.start({"column.mask.with.3.chars": 'public.parts.ssn,"public"."t"."v"', "klamm.wal.check.interval.ms": 100})
+    capture.sql("ALTER TABLE t RENAME v TO w; INSERT INTO t VALUES (2, 'secret'); ALTER TABLE parts DETACH PARTITION part")
+    capture.records(2, "public.part")
+    until("the new name is stored", lambda: '\\"w\\"' in json.dumps(capture.worker.offsets(capture.name)))
+    capture.stop()
+    capture.resume()
+    capture.sql("INSERT INTO t VALUES (3, 'secret')")
+    capture.wait("the last row", lambda: any(it["key"] == {"id": 3} for it in capture.topics[f"{capture.name}.public.t"]))
+    expect("a revealed value", "secret" in str(capture.topics), False)
+
+
+def misspelt_mask(capture: Capture) -> None:
+    capture.sql("ALTER TABLE t ADD ssn text")
+    capture.put({"column.exclude.list": "public.t.snn,public.t.future"})
+    capture.expect_failure("correct it to ssn")
+    capture.start({"column.exclude.list": "public.t.ssn,public.t.future"})
+
+
+def odd_texts(capture: Capture) -> None:
+    """One text equals the placeholder, and the other is a masked value of a type that refuses the mask."""
+    capture.sql("ALTER TABLE t ADD secret uuid")
+    capture.config["column.mask.with.3.chars"] = "public.t.secret"
+    start_copy(capture, "t")
+    capture.sql("UPDATE t SET v = '__debezium_unavailable_value'; INSERT INTO t SELECT 2, v FROM t")
+    expected = "1|__debezium_unavailable_value|***\n2|__debezium_unavailable_value|***"
+    until("the copy", lambda: capture.sql("SELECT to_regclass('replica')") and capture.sql("TABLE replica ORDER BY 1") == expected)

@@ -43,7 +43,9 @@ impl SourceConnector for PostgresConnector {
         config: &ConfigMap,
         context: Arc<dyn SourceContext>,
     ) -> Result<Box<dyn SourceTask>> {
-        Ok(Box::new(PostgresTask::start(Settings::read(config)?, &*context).await?))
+        let mut settings = Settings::read(config)?;
+        settings.sends_defaults = !context.value_converter().contains("Protobuf");
+        Ok(Box::new(PostgresTask::start(settings, &*context).await?))
     }
 
     fn supports_exactly_once(&self, _config: &ConfigMap) -> bool {

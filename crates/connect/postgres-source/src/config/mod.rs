@@ -1,5 +1,6 @@
 //! The configuration of the connector.
 
+mod former_names;
 pub(crate) mod keys;
 mod masks;
 mod names;
@@ -11,6 +12,7 @@ mod tables;
 #[cfg(test)]
 pub(crate) mod tests;
 
+pub(crate) use former_names::FormerNames;
 pub(crate) use masks::Mask;
 pub(crate) use names::{Adjustment, TableName};
 pub(crate) use patterns::{ColumnName, MatchResult, Patterns};

@@ -109,11 +109,19 @@ impl Patterns {
             // `audit.*` means a schema, and must not match the table `audit_log` of another one.
             let is_explicit =
                 !has_wildcard(pattern) || source.ends_with(&format!(".{}", column.to_lowercase()));
+            // Two parts, as in `(a|b).ss.*`, of which the second names the start of a column.
+            let has_table_group = source.starts_with('(')
+                && source.split_once(").").is_some_and(|(_, rest)| {
+                    rest.starts_with(char::is_alphanumeric)
+                        && !rest.trim_end_matches(".*").contains('.')
+                });
             for table in iter::once(table).chain(relatives) {
-                let short = is_explicit || starts_with(&table.table);
+                let short = is_explicit || starts_with(&table.table) || has_table_group;
                 if is_match(pattern, &format!("{table}.{column}"))?
                     || short && is_match(pattern, &format!("{}.{column}", table.table))?
                     || is_explicit && is_match(pattern, &format!("{database}.{table}.{column}"))?
+                    || !has_wildcard(pattern)
+                        && plain(pattern) == format!("{table}.{column}").to_lowercase()
                 {
                     return Ok(true);
                 }
@@ -123,6 +131,16 @@ impl Patterns {
             }
         }
         Ok(false)
+    }
+
+    /// The columns of a table that these rules name without a pattern, in lower case.
+    pub(crate) fn columns_of(&self, table: &TableName) -> impl Iterator<Item = String> {
+        let prefixes =
+            [format!("{table}."), format!("{}.", table.table)].map(|it| it.to_lowercase());
+        self.0.iter().map(plain).filter_map(move |rule| {
+            let column = prefixes.iter().find_map(|prefix| rule.strip_prefix(prefix))?;
+            column.chars().all(|it| it.is_alphanumeric() || it == '_').then(|| column.to_owned())
+        })
     }
 
     pub(crate) const fn is_empty(&self) -> bool {
@@ -154,6 +172,12 @@ impl Filter {
 fn is_match(pattern: &Pattern, name: &str) -> MatchResult<bool> {
     let failed = |error| MatchError(format!("match {name} against {}: {error}", pattern.as_str()));
     pattern.try_matches(name).map_err(failed)
+}
+
+/// A rule in lower case, without escapes and SQL's quotes, and with a period in place of the colon
+/// that `message.key.columns` has.
+fn plain(pattern: &Pattern) -> String {
+    pattern.as_str().replace(['\\', '"'], "").replace(':', ".").to_lowercase()
 }
 
 fn has_wildcard(pattern: &Pattern) -> bool {

@@ -9,6 +9,7 @@ use connect_api::config::{ConfigValue, KeyError, ParsedConfig};
 use connect_api::{Bytes, ConfigMap};
 use connect_postgres::{BindingMode, ConnectionSettings, SslMode, TlsSettings, parse_server};
 
+use super::former_names::FormerNames;
 use super::keys;
 use super::masks::Mask;
 use super::names::{Naming, TableName};
@@ -51,6 +52,13 @@ pub(crate) struct Settings {
     pub(crate) stops_at_truncate: bool,
     /// Whether the rows are events of an outbox, which a snapshot would send again.
     pub(crate) is_outbox: bool,
+    /// Whether a transform of this connector would drop a truncate event.
+    pub(crate) drops_truncate_events: bool,
+    pub(crate) has_router: bool,
+    /// Whether the records' schemas tell consumers the defaults of the columns.
+    pub(crate) sends_defaults: bool,
+    /// The further names under which the rules for columns apply.
+    pub(crate) former_names: FormerNames,
     pub(crate) skips_unchanged_rows: bool,
     pub(crate) has_tombstones: bool,
     pub(crate) has_transaction_metadata: bool,
@@ -72,11 +80,12 @@ impl Settings {
         let parsed = keys::definition().parse(config)?;
         keys::check_restricted(config)?;
         let is_undecided = config.get("skipped.operations").is_none();
-        let is_outbox = config.iter().any(|(key, class)| {
-            key.starts_with("transforms.")
-                && key.ends_with(".type")
-                && class.contains("EventRouter")
-        });
+        let has_transform = |name: &str| {
+            config.iter().any(|(key, class)| {
+                key.starts_with("transforms.") && key.ends_with(".type") && class.contains(name)
+            })
+        };
+        let is_outbox = has_transform("EventRouter");
         let mut skipped_operations = skipped_operations(&parsed)?;
         // The rows of an outbox are events that were sent, so nothing is copied from that table.
         skipped_operations.extend((is_undecided && is_outbox).then(|| "t".to_owned()));
@@ -113,6 +122,10 @@ impl Settings {
             skipped_operations,
             stops_at_truncate: is_undecided && !is_outbox,
             is_outbox,
+            drops_truncate_events: has_transform("ExtractNewRecordState"),
+            has_router: has_transform("Rout"),
+            sends_defaults: true,
+            former_names: FormerNames::default(),
             skips_unchanged_rows: parsed.boolean("skip.messages.without.change"),
             has_tombstones: parsed.boolean("tombstones.on.delete"),
             has_transaction_metadata: parsed.boolean("provide.transaction.metadata"),
@@ -212,6 +225,7 @@ fn modes(parsed: &ParsedConfig) -> Modes {
             _ => BinaryMode::Bytes,
         },
         is_interval_text: parsed.optional_string("interval.handling.mode") == Some("string"),
+        keeps_zones: parsed.optional_string("event.converting.failure.handling.mode").is_none(),
         approximates_months: parsed.optional_string("interval.handling.mode") == Some("numeric"),
         is_hstore_map: parsed.string("hstore.handling.mode") == "map",
         money_scale: parsed.integer("money.fraction.digits") as i32,

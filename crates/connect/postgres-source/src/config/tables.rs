@@ -40,6 +40,16 @@ impl TableFilter {
             && self.tables.includes(&name.to_string())?)
     }
 
+    pub(crate) const fn has_include_list(&self) -> bool {
+        !(self.schemas.included.is_empty() && self.tables.included.is_empty())
+    }
+
+    /// Whether an exclude list names the table or its schema.
+    pub(crate) fn excludes(&self, name: &TableName) -> MatchResult<bool> {
+        Ok(self.schemas.excluded.matches(&name.schema)?
+            || self.tables.excluded.matches(&name.to_string())?)
+    }
+
     pub(crate) fn offset_entry(&self) -> (Text, Value) {
         (Text::from_static(OFFSET_ENTRY), self.lists.clone().into())
     }

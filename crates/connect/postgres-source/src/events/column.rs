@@ -30,7 +30,7 @@ pub(super) struct Column {
     /// The position in the table's rows.
     pub(super) index: usize,
     /// `schema.table.column`
-    qualified_name: String,
+    pub(super) qualified_name: String,
     field_name: String,
     usual: Form,
     /// For the values that the usual form would change.

@@ -5,10 +5,11 @@ use std::iter;
 use std::sync::Arc;
 
 use connect_api::data::{Schema, SchemaAndValue, SchemaBuilder, Text, Type, Value};
-use connect_api::{Error, Header, Result};
+use connect_api::{Bytes, Error, Header, Result, drops};
+use protocol::nearest::nearest;
 
 use super::column::{Column, ColumnDefinition, Read};
-use crate::config::{ColumnName, Mask, MatchResult, Settings, TableName};
+use crate::config::{ColumnName, Mask, MatchResult, Patterns, Settings, TableName};
 use crate::schemas::structure;
 use crate::wire::Cell;
 
@@ -28,6 +29,8 @@ pub(crate) struct TableDefinition {
     /// ancestors come first.
     pub(crate) relatives: Vec<TableName>,
     pub(crate) ancestor_count: usize,
+    /// The name of a column with one that it had before, whose rules still apply.
+    pub(crate) former_names: Vec<(String, String)>,
     /// False if `REPLICA IDENTITY FULL` would make PostgreSQL reject the table's updates, because
     /// the publication omits a column.
     pub(crate) allows_full_identity: bool,
@@ -46,6 +49,8 @@ pub(crate) struct Table {
     pub(super) envelopes: Vec<(Schema, Schema)>,
     /// Whether the key is a unique index, which any number of rows can leave null.
     has_unique_key: bool,
+    has_reported_null_key: bool,
+    placeholder: Bytes,
     pub(super) has_reported_absent_key: bool,
     pub(super) identity_advice: &'static str,
 }
@@ -58,6 +63,8 @@ pub(crate) struct Event {
     pub(super) after: Value,
     pub(super) header: Option<Header>,
     pub(super) has_tombstone: bool,
+    /// Whether the new row has a text that equals the placeholder, and no real placeholder.
+    pub(super) mimics_placeholder: bool,
 }
 
 /// Columns that form a struct.
@@ -87,7 +94,7 @@ impl TableDefinition {
         let filter = &settings.columns;
         for table in iter::once(&self.name).chain(&self.relatives[..self.ancestor_count]) {
             if filter.included.is_empty_or_matches(&format!("{table}.{column}"))? {
-                return Ok(!filter.excluded.hides(&self.column_name(column, settings))?);
+                return Ok(!self.hides(&filter.excluded, column, settings)?);
             }
         }
         Ok(false)
@@ -99,16 +106,45 @@ impl TableDefinition {
         settings: &'a Settings,
     ) -> MatchResult<Option<&'a Mask>> {
         for (patterns, mask) in &settings.masks {
-            if patterns.hides(&self.column_name(column, settings))? {
+            if self.hides(patterns, column, settings)? {
                 return Ok(Some(mask));
             }
         }
         Ok(None)
     }
 
-    fn column_name<'a>(&'a self, column: &'a str, settings: &'a Settings) -> ColumnName<'a> {
-        let database = &settings.connection.database;
-        ColumnName { database, table: &self.name, relatives: &self.relatives, column }
+    fn hides(&self, rules: &Patterns, column: &str, settings: &Settings) -> MatchResult<bool> {
+        let (database, relatives) = (&settings.connection.database, &self.relatives);
+        let former = self.former_names.iter().filter(|it| it.0 == column).map(|it| it.1.as_str());
+        for column in iter::once(column).chain(former) {
+            if rules.hides(&ColumnName { database, table: &self.name, relatives, column })? {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+
+    /// Fails if a rule names no column of this table, but almost names one that is not hidden. Any
+    /// other unused rule may be meant for a column that was dropped or will be added.
+    pub(crate) fn check_spelling(&self, settings: &Settings) -> Result<()> {
+        let mut visible = Vec::new();
+        for ColumnDefinition { name, .. } in &self.columns {
+            let is_visible = self.includes(name, settings)? && self.mask(name, settings)?.is_none();
+            visible.extend(is_visible.then(|| name.to_lowercase()));
+        }
+        let rules = settings.masks.iter().map(|it| &it.0).chain([&settings.columns.excluded]);
+        for named in rules.flat_map(|rules| rules.columns_of(&self.name)) {
+            if self.columns.iter().all(|column| column.name.to_lowercase() != named)
+                && let Some(meant) = nearest(&named, visible.iter())
+            {
+                return Err(Error::config(format!(
+                    "a rule hides the column {named}, which table {} lacks; correct it to {meant}, \
+                    or remove it",
+                    self.name
+                )));
+            }
+        }
+        Ok(())
     }
 
     /// The remedy for a replica identity that lacks a column of the key.
@@ -122,6 +158,11 @@ impl TableDefinition {
 
     /// The columns of `message.key.columns` in the order of its patterns, or else the table's key.
     pub(crate) fn configured_key(&self, settings: &Settings) -> MatchResult<Vec<usize>> {
+        let key = self.custom_key(settings)?;
+        Ok(if key.is_empty() { self.key.clone() } else { key })
+    }
+
+    fn custom_key(&self, settings: &Settings) -> MatchResult<Vec<usize>> {
         let (name, mut key) = (self.name.to_string(), Vec::new());
         for (tables, columns) in &settings.custom_keys {
             if !tables.matches(&name)? {
@@ -138,7 +179,7 @@ impl TableDefinition {
             ranked.sort_unstable();
             key.extend(ranked.into_iter().map(|(_, index)| index));
         }
-        Ok(if key.is_empty() { self.key.clone() } else { key })
+        Ok(key)
     }
 }
 
@@ -161,7 +202,9 @@ impl Table {
             value: Projection::new(value, schema("Value").optional(), name)?,
             envelope_name: schema_name("Envelope"),
             envelopes: Vec::new(),
-            has_unique_key: key_indexes == definition.key,
+            has_unique_key: definition.custom_key(settings)?.is_empty(),
+            placeholder: settings.placeholder.clone(),
+            has_reported_null_key: false,
             has_reported_absent_key: false,
             identity_advice: definition.identity_advice(),
             topic: topic.into(),
@@ -177,19 +220,39 @@ impl Table {
     ) -> Result<Event> {
         let key = self.key(new.or(old))?;
         let [before, after] = self.value.read([old, new])?;
-        Ok(Event { operation, key, before, after, header: None, has_tombstone: false })
+        let cells = new.unwrap_or_default();
+        let mimics_placeholder = cells
+            .iter()
+            .any(|cell| matches!(cell, Cell::Text(text) if *text.as_bytes() == self.placeholder))
+            && !cells.contains(&Cell::Unchanged);
+        Ok(Event {
+            operation,
+            key,
+            before,
+            after,
+            header: None,
+            has_tombstone: false,
+            mimics_placeholder,
+        })
     }
 
     fn key(&mut self, row: Option<&[Cell]>) -> Result<SchemaAndValue> {
-        let has_null = |row: &[Cell]| {
-            self.key.columns.iter().any(|column| row.get(column.index) == Some(&Cell::Null))
+        let Some(row) = row.filter(|row| self.has_key() && !self.is_key_absent(row)) else {
+            return Ok(SchemaAndValue::NULL);
         };
-        if self.key.columns.is_empty()
-            || row.is_none_or(|row| self.is_key_absent(row) || self.has_unique_key && has_null(row))
-        {
+        let mut columns = self.key.columns.iter().filter(|_| self.has_unique_key);
+        if let Some(column) = columns.find(|it| row.get(it.index) == Some(&Cell::Null)) {
+            drops::count("missing-key", 1);
+            if !std::mem::replace(&mut self.has_reported_null_key, true) {
+                tracing::warn!(
+                    "records have no key if {} is null; give the table a primary key, or list \
+                    other columns in message.key.columns",
+                    column.qualified_name
+                );
+            }
             return Ok(SchemaAndValue::NULL);
         }
-        Ok(match self.key.read([row])? {
+        Ok(match self.key.read([Some(row)])? {
             [Value::Struct(key)] => SchemaAndValue::new(key.schema().clone(), Value::Struct(key)),
             _ => SchemaAndValue::NULL,
         })

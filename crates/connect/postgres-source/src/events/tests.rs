@@ -42,6 +42,7 @@ fn definition(name: &str) -> TableDefinition {
         has_deferrable_key: false,
         relatives: vec![table("root")],
         ancestor_count: 1,
+        former_names: Vec::new(),
         allows_full_identity: true,
     }
 }

@@ -45,6 +45,9 @@ pub(super) struct Request {
     #[serde(rename = "incremental_snapshot_collections_surrogate_key")]
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) surrogate_key: Option<String>,
+    /// The reason for a request of the task itself. Debezium reads only strings in this list.
+    #[serde(rename = "klamm_reason", skip_serializing_if = "Option::is_none")]
+    pub(super) reason: Option<String>,
 }
 
 /// The last row that was sent. It applies only to the same table in the same order.

@@ -19,10 +19,10 @@ use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use connect_api::Result;
 use connect_api::data::{Text, Value};
 use connect_api::drops;
 use connect_api::source::OffsetMap;
+use connect_api::{Error, Result};
 use connect_postgres::{Cause, DatabaseError};
 use tokio::time::{Instant, sleep};
 use tracing::{error, info, warn};
@@ -38,6 +38,8 @@ use backlog::{Backlog, Cursor, Request};
 use scan::{Scan, invalid};
 use window::Window;
 
+/// The error for a requested table that no longer needs a snapshot.
+const GONE: &str = "it is not captured, or does not exist";
 /// The backoff while a transaction is not visible yet, and after a transient error.
 const VISIBILITY_BACKOFF: Duration = Duration::from_millis(50);
 const ERROR_BACKOFF: Duration = Duration::from_secs(2);
@@ -166,8 +168,7 @@ impl Snapshots {
                 let matchers = Vec::from_iter(matchers);
                 self.backlog.remove(|table| {
                     let is_found = found.iter().any(|(_, request)| request.table == table);
-                    let (schema, table) = table.split_once('.').unwrap_or_default();
-                    let name = TableName { schema: schema.to_owned(), table: table.to_owned() };
+                    let name = table_name(table);
                     is_found || matchers.is_empty() || matchers.iter().any(|matches| matches(&name))
                 });
             }
@@ -202,18 +203,31 @@ impl Snapshots {
         self.reading.is_none()
     }
 
-    /// Reads the next chunk, after the stream has reached `commit`. A table that cannot be read is
-    /// skipped, so that the stream continues. Returns whether the connection is still usable.
-    pub(crate) async fn read_chunk(&mut self, connection: &mut Connection, commit: Lsn) -> bool {
-        let Some(request) = self.backlog.requests.front().cloned() else { return true };
+    /// Reads the next chunk, after the stream has reached `commit`. Returns whether the connection
+    /// is still usable.
+    ///
+    /// If a table cannot be read, a user's request is dropped, so that the stream continues. The
+    /// task's own request fails the task, because nobody is watching the log for its result.
+    pub(crate) async fn read_chunk(
+        &mut self,
+        connection: &mut Connection,
+        commit: Lsn,
+    ) -> Result<bool> {
+        let Some(request) = self.backlog.requests.front().cloned() else { return Ok(true) };
         let Err(failure) = self.try_read_chunk(connection, &request, commit).await else {
-            return true;
+            return Ok(true);
         };
         let table = request.table;
         self.reading = None;
         if failure.cause == Cause::Unavailable {
             warn!("retrying the incremental snapshot of table {table}: {failure}");
             self.retry_at = Instant::now() + ERROR_BACKOFF;
+        } else if let Some(reason) = request.reason.filter(|_| failure.to_string() != GONE) {
+            let command = self.settings.snapshot_command(&table_name(&table));
+            return Err(Error::failed(format!(
+                "the {reason} table {table} needs a snapshot, which has failed: {failure}; fix \
+                that, or go on without its rows with `{command} --stop`"
+            )));
         } else {
             error!(
                 "the incremental snapshot of table {table} has failed, and is dropped: {failure}"
@@ -221,7 +235,7 @@ impl Snapshots {
             drops::count("incomplete-snapshot", 1);
             self.end_table();
         }
-        false
+        Ok(false)
     }
 
     /// Called before the `BEGIN` of each streamed transaction is decoded.
@@ -335,8 +349,7 @@ impl Reading {
         settings: &Settings,
     ) -> DatabaseResult<Self> {
         let selection = selections.iter().find(|it| it.table.name.is(&request.table));
-        let selection =
-            selection.ok_or_else(|| invalid("it is not captured, or does not exist"))?;
+        let selection = selection.ok_or_else(|| invalid(GONE))?;
         Ok(Self {
             scan: Scan::open(connection, selection, request, settings).await?,
             window: Window::new(Scan::writers(connection, &selection.members).await?),
@@ -429,6 +442,11 @@ async fn captured(
     }
 }
 
+fn table_name(qualified: &str) -> TableName {
+    let (schema, table) = qualified.split_once('.').unwrap_or_default();
+    TableName { schema: schema.to_owned(), table: table.to_owned() }
+}
+
 fn report_ignored(parts: &[String]) {
     if !parts.is_empty() {
         drops::count("ignored-signal", 1);
@@ -459,6 +477,7 @@ async fn find<'a>(
                 table: table.name.to_string(),
                 filter: data.filter(name).map(str::to_owned),
                 surrogate_key: data.surrogate_key.clone(),
+                reason: None,
             };
             found.push((selection, request));
         }

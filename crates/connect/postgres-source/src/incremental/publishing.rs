@@ -80,7 +80,7 @@ impl Snapshots {
             let Selection { table, .. } = &selection;
             let is_included = included.contains(&table.name);
             let new = selection.members.iter().filter(|id| is_included || members.contains(id));
-            let new: Vec<_> = new.map(u32::to_string).collect();
+            let new: Vec<_> = new.copied().collect();
             if new.is_empty() {
                 continue;
             }
@@ -96,23 +96,33 @@ impl Snapshots {
             let is_whole = new.len() == selection.members.len();
             self.request(Request {
                 table: table.name.to_string(),
-                filter: (!is_whole).then(|| format!("tableoid IN ({})", new.join(", "))),
+                filter: (!is_whole).then(|| member_filter(&new)),
                 surrogate_key: (!table.has_primary_key).then(|| ROW_ADDRESS.to_owned()),
+                reason: Some("newly captured".to_owned()),
             });
         }
         self.report_unrequested(&forbidden);
         Ok(names)
     }
 
-    /// Requests all rows of a table that has a primary key.
-    pub(crate) fn request_table(&mut self, table: &TableName) {
-        self.request(Request { table: table.to_string(), ..Request::default() });
+    /// Requests the rows of a table that has a primary key: all, or only those of `members`.
+    pub(crate) fn request_table(&mut self, table: &TableName, members: &[u32]) {
+        self.request(Request {
+            table: table.to_string(),
+            filter: (!members.is_empty()).then(|| member_filter(members)),
+            surrogate_key: None,
+            reason: Some("altered".to_owned()),
+        });
     }
 
     fn request(&mut self, request: Request) {
         self.backlog.add(request);
         self.has_changed = true;
     }
+}
+
+fn member_filter(ids: &[u32]) -> String {
+    format!("tableoid IN ({})", Vec::from_iter(ids.iter().map(u32::to_string)).join(", "))
 }
 
 fn unreadable(table: &TableName, user: &str) -> DatabaseError {

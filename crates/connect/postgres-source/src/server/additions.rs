@@ -32,19 +32,31 @@ pub(super) fn plan<'a>(
     let name = quote_identifier(&settings.replication.publication);
     let by_id: HashMap<_, _> = tables.iter().map(|it| (it.id, it)).collect();
     let included = &settings.captured.tables.included;
-    let (mut additions, mut foreign) = (Additions::default(), Vec::new());
+    let (mut additions, mut foreign, mut keyless) = (Additions::default(), Vec::new(), Vec::new());
+    // Without an include list, an administrator's publication is the only selection of tables.
+    let is_selected = publication.is_curated && !settings.captured.has_include_list();
     for table in missing(publication, tables, settings) {
         let mut is_listed = settings.is_signal_table(&table.name);
         for it in iter::once(&table.id).chain(&table.ancestors).filter_map(|id| by_id.get(id)) {
             is_listed |= included.lists(&it.name.to_string())?;
         }
-        if let Some(remedy) = blockage(table, publication, settings) {
+        // A published partition shows that its table is meant.
+        let is_sibling = |it: &ListedTable| {
+            it.ancestors.last() == table.ancestors.last() && publication.includes(it)
+        };
+        if is_selected && !is_listed && !(table.is_partition && tables.iter().any(is_sibling)) {
+            let advice = "add it there, or to table.include.list, to send its changes";
+            let message = format!("table {} is not in publication {name}; {advice}", table.name);
+            additions.obstacles.push((table.id, message));
+        } else if let Some(remedy) = blockage(table, publication, settings) {
             let message = format!(
                 "table {} is not published, because PostgreSQL would then reject its updates and \
                 deletes: {remedy}",
                 table.name
             );
-            if is_listed {
+            if is_listed && !table.has_primary_key && table.generated.is_empty() {
+                keyless.push(format!("ALTER TABLE {} REPLICA IDENTITY FULL", table.name.quoted()));
+            } else if is_listed {
                 additions.refusals.push(message);
             } else {
                 additions.obstacles.push((table.id, message));
@@ -61,6 +73,23 @@ pub(super) fn plan<'a>(
             // The administrator has granted nothing for this table, so nobody expects its rows.
             additions.obstacles.push((table.id, unpermitted(&name, &[table])));
         }
+    }
+    if !keyless.is_empty() {
+        additions.refusals.push(format!(
+            "listed tables are not published, because PostgreSQL would then reject their updates \
+            and deletes: add a primary key to each, or run `{}`",
+            keyless.join("; ")
+        ));
+    }
+    if let Some(operation) = publication.omitted_operation(settings)
+        && !additions.tables.is_empty()
+    {
+        additions.refusals.push(format!(
+            "publication {name} does not publish {operation}, so a copy of table {} would be \
+            wrong: set another publication.name, or list that operation in skipped.operations",
+            additions.tables[0].name
+        ));
+        additions.tables.clear();
     }
     if !foreign.is_empty() {
         additions.refusals.push(unpermitted(&name, &foreign));
@@ -178,7 +207,13 @@ mod tests {
     }
 
     fn publication() -> Publication {
-        Publication { exists: true, has_updates: true, is_owned: true, ..Publication::default() }
+        Publication {
+            exists: true,
+            has_updates: true,
+            operations: [true; 4],
+            is_owned: true,
+            ..Publication::default()
+        }
     }
 
     /// The ids of the added tables and of those with a warning, and the refusals.

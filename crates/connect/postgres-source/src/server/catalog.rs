@@ -44,6 +44,9 @@ pub(crate) struct ListedTable {
     /// Whether its rows belong to a captured table, which is itself or one of its ancestors.
     #[serde(skip)]
     pub(crate) is_streamed: bool,
+    /// Whether an exclude list keeps its rows from its captured ancestors.
+    #[serde(skip)]
+    pub(crate) is_hidden: bool,
     pub(super) is_foreign: bool,
     pub(crate) is_logged: bool,
     pub(crate) is_partition: bool,
@@ -76,6 +79,12 @@ pub(crate) struct Ancestor {
     pub(crate) name: TableName,
     pub(crate) is_partitioned: bool,
     pub(crate) has_primary_key: bool,
+}
+
+#[derive(Deserialize)]
+struct Numbered {
+    name: String,
+    number: usize,
 }
 
 #[derive(Deserialize)]
@@ -171,9 +180,23 @@ pub(crate) async fn tables(
         table.is_captured = !table.is_foreign && settings.is_captured(&table.name)?;
     }
     let captured: HashSet<_> = tables.iter().filter(|it| it.is_captured).map(|it| it.id).collect();
+    // Excluding all partitions of a table asks for one topic. Excluding only some hides their rows.
+    let mut divided = HashSet::new();
+    for table in tables.iter().filter(|it| it.is_partition && !it.is_partitioned) {
+        if !settings.captured.excludes(&table.name)? {
+            divided.extend(table.ancestors.last().copied());
+        }
+    }
     for table in &mut tables {
-        table.is_streamed = table.is_captured
-            || !table.is_foreign && table.ancestors.iter().any(|id| captured.contains(id));
+        let Some(root) = table.ancestors.last() else {
+            table.is_streamed = table.is_captured;
+            continue;
+        };
+        let is_selective = divided.contains(root) && !settings.replication.publishes_via_root;
+        table.is_hidden =
+            (is_selective || !table.is_partition) && settings.captured.excludes(&table.name)?;
+        let is_owned = table.ancestors.iter().any(|id| captured.contains(id));
+        table.is_streamed = table.is_captured || is_owned && !table.is_foreign && !table.is_hidden;
     }
     Ok(tables)
 }
@@ -184,6 +207,15 @@ pub(crate) async fn ancestors(
     table_id: u32,
 ) -> DatabaseResult<Vec<Ancestor>> {
     connection.rows(&ANCESTORS.replace("$ID", &table_id.to_string())).await
+}
+
+/// A table itself, followed by its ancestors.
+pub(crate) async fn lineage(
+    connection: &mut Connection,
+    table_id: u32,
+) -> DatabaseResult<Vec<Ancestor>> {
+    let query = ANCESTORS.replace("depth > 0", "true");
+    connection.rows(&query.replace("$ID", &table_id.to_string())).await
 }
 
 /// The definition of a table in the connection's snapshot, with the columns of `publication`. A
@@ -364,6 +396,31 @@ async fn relate(
     let query = if let Some(id) = table_id {
         definition.relatives.extend(ancestors(connection, id).await?.into_iter().map(|it| it.name));
         definition.ancestor_count = definition.relatives.len();
+        let numbers = format!(
+            "SELECT attname AS name, attnum AS number FROM pg_attribute
+            WHERE attrelid = '{id}' AND attnum > 0"
+        );
+        for Numbered { name, number } in connection.rows(&numbers).await? {
+            let former = settings.former_names.of_column(id, number).into_iter();
+            let former = former.filter(|former| *former != name);
+            definition.former_names.extend(former.map(|former| (name.clone(), former)));
+        }
+        // A table with exactly the columns of a partitioned one is likely to have been detached
+        // from it, or to be attached soon.
+        let columns = |table: &str| {
+            format!(
+                "ARRAY(SELECT attname FROM pg_attribute
+                WHERE attrelid = {table} AND attnum > 0 AND NOT attisdropped ORDER BY 1)"
+            )
+        };
+        let twins = format!(
+            "{names} WHERE relkind = 'p' AND {} = {} AND EXISTS (SELECT FROM pg_class
+                WHERE oid = '{id}' AND relkind = 'r' AND NOT relispartition)",
+            columns("c.oid"),
+            columns(&format!("'{id}'"))
+        );
+        let twins: Vec<Relative> = connection.rows(&twins).await?;
+        definition.relatives.extend(twins.into_iter().map(|it| it.name));
         format!(
             "WITH RECURSIVE down(id) AS (SELECT '{id}'::oid UNION
                 SELECT inhrelid FROM down JOIN pg_inherits ON inhparent = id)
@@ -474,6 +531,7 @@ fn define(relation: &Relation, attributes: &[Attribute], types: &[CatalogType]) 
         has_deferrable_key: attributes.iter().any(|it| it.is_in_deferrable_key),
         relatives: Vec::new(),
         ancestor_count: 0,
+        former_names: Vec::new(),
         allows_full_identity: !attributes.iter().any(|it| it.prevents_full_identity),
     }
 }

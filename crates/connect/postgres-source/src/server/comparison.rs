@@ -38,8 +38,10 @@ pub(super) enum ColumnChange {
     NewType,
     /// An enum label or an attribute of its type has changed.
     NewParts,
-    /// The catalog does not tell whether it had a `USING` clause.
+    /// It has kept its type, which suggests a `USING` clause. The catalog does not record one.
     Rewritten,
+    /// It was rewritten with a type that holds the same values.
+    Widened,
 }
 
 pub(super) fn changes<'a>(
@@ -132,8 +134,8 @@ fn table_changes(former: &Table, table: &Table) -> Vec<Change> {
         found.extend(column_change(former.columns.get(index), column, has_new_files));
     }
     let explains_rewrite = |change: &Change| {
-        use ColumnChange::{Filled, NewType, Rewritten};
-        matches!(change, Change::Column(_, Filled | NewType | Rewritten))
+        use ColumnChange::{Filled, NewType, Rewritten, Widened};
+        matches!(change, Change::Column(_, Filled | NewType | Rewritten | Widened))
     };
     let is_rewritten = kept.iter().any(|(old, new)| {
         new.has_rewritten_rows || old.toast != new.toast && old.toast.min(new.toast) != 0
@@ -177,7 +179,10 @@ fn column_change(former: Option<&Column>, column: &Column, has_new_files: bool) 
         && column.version != former.version
         && column.version_before_rewrite != Some(former.version)
     {
-        ColumnChange::Rewritten
+        match (column.type_id, column.modifier) == (former.type_id, former.modifier) {
+            true => ColumnChange::Rewritten,
+            false => ColumnChange::Widened,
+        }
     } else {
         return None;
     };

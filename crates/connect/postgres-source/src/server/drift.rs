@@ -4,8 +4,8 @@
 //! offset of a partition of its own, so a change is also found while no task runs. A check takes a
 //! constant number of queries.
 //!
-//! If a migration has filled a new column with values that no schema's default tells, such as those
-//! of `now()`, the check asks for a snapshot of the table instead of warning.
+//! If a migration has given a column values that a copy lacks, such as those of `DEFAULT now()`,
+//! the check asks for a snapshot of the table instead of warning.
 //!
 //! A check never fails the task. One that fails keeps the former fingerprint, so the next one finds
 //! the same changes. Without a fingerprint, the failure is counted as a gap.
@@ -26,14 +26,18 @@ use super::catalog::{self, ListedTable};
 use super::comparison::{self, Change, ColumnChange};
 use super::fingerprint::{self, Fingerprint, Table};
 use super::known_columns::KnownColumns;
+use super::known_members::KnownMembers;
 use super::publication::{self, RowFilters};
-use super::selection;
-use crate::config::{MatchResult, Patterns, Settings, TableName};
+use super::selection::{self, Selection};
+use crate::config::{FormerNames, MatchResult, Patterns, Settings, TableName};
+use crate::events::ColumnDefinition;
 use crate::types::literal;
 use crate::wire::{self, Connection, DatabaseResult, Purpose};
 
 const OFFSET_ENTRY: &str = "klamm_types";
 const FORMER_ENTRY: &str = "former_columns";
+const NAMES_ENTRY: &str = "former_names";
+const MEMBERS_ENTRY: &str = "former_members";
 const START_TIMEOUT: Duration = Duration::from_secs(10);
 
 const BEGIN: &str = "BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED; SET LOCAL lock_timeout = 100;
@@ -64,9 +68,14 @@ pub(crate) struct Drift {
     /// The tables whose existing rows the start has reported, until a check succeeds.
     added: Vec<TableName>,
     pub(crate) known: KnownColumns,
+    pub(crate) members: KnownMembers,
+    names: FormerNames,
     /// The tables that need a snapshot. Its request must be stored no later than the fingerprint.
-    pub(crate) outdated: Vec<TableName>,
+    pub(crate) outdated: Vec<Outdated>,
 }
+
+/// A table that needs a snapshot, and the ids of the partitions to read; none means all.
+pub(crate) type Outdated = (TableName, Vec<u32>);
 
 #[derive(Deserialize)]
 struct Catalog {
@@ -87,27 +96,45 @@ impl Drift {
         OffsetMap::new([("tables_of", prefix.into())])
     }
 
+    pub(crate) fn new(names: &FormerNames) -> Self {
+        Self { names: names.clone(), ..Self::default() }
+    }
+
     /// Earlier releases keep the fingerprint in the `position`, which then is the newer of the two.
-    pub(crate) fn from_offsets(
+    pub(crate) fn restore(
+        &mut self,
         position: &OffsetMap,
         own: Option<&OffsetMap>,
         added: Vec<TableName>,
-    ) -> Self {
+    ) {
+        let text = |name| own.and_then(|own| own.get(name)?.as_str()).unwrap_or_default();
+        self.members.restore(text(MEMBERS_ENTRY));
+        self.names.restore(text(NAMES_ENTRY));
         let entry = position.get(OFFSET_ENTRY).or_else(|| own?.get(OFFSET_ENTRY));
-        let fingerprint = entry.and_then(Value::as_str).and_then(Fingerprint::parse);
-        let known = KnownColumns::default();
-        fingerprint.iter().for_each(|it| known.learn(it));
-        known.restore(own.and_then(|own| own.get(FORMER_ENTRY)?.as_str()).unwrap_or_default());
-        Self { fingerprint, added, known, ..Self::default() }
+        self.fingerprint = entry.and_then(Value::as_str).and_then(Fingerprint::parse);
+        self.fingerprint.iter().for_each(|it| self.learn(it));
+        self.known.restore(text(FORMER_ENTRY));
+        self.added = added;
+    }
+
+    fn learn(&self, fingerprint: &Fingerprint) {
+        self.known.learn(fingerprint);
+        self.members.learn(fingerprint);
+        for table in &fingerprint.tables {
+            self.names.learn(table.id, table.columns.iter().map(|column| column.name.as_str()));
+        }
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
         let entry = self.fingerprint.as_ref().map(Fingerprint::entry).unwrap_or_default();
         let former = self.fingerprint.as_ref().map(|it| self.known.former(it)).unwrap_or_default();
+        let members = self.fingerprint.as_ref().map(|it| self.members.former(it));
         OffsetMap::new([
             ("version", 1_i64.into()),
             (OFFSET_ENTRY, entry.into()),
             (FORMER_ENTRY, former.into()),
+            (NAMES_ENTRY, self.names.renamed().into()),
+            (MEMBERS_ENTRY, members.unwrap_or_default().into()),
         ])
     }
 
@@ -188,7 +215,7 @@ impl Drift {
             self.outdated.extend(outdated.await?);
             report_unpublished(settings, &captured, &published);
         }
-        self.known.learn(&current);
+        self.learn(&current);
         (self.fingerprint, self.catalog_version, self.added) = (Some(current), version, Vec::new());
         Ok(())
     }
@@ -202,8 +229,8 @@ async fn report(
     current: &Fingerprint,
     added: &[TableName],
     has_all_tables: bool,
-) -> DatabaseResult<Vec<TableName>> {
-    let mut changes = comparison::changes(former, current);
+) -> DatabaseResult<Vec<Outdated>> {
+    let changes = comparison::changes(former, current);
     let mut joined = Vec::new();
     for (_, change) in &changes {
         if let Change::Entered(ids) | Change::Attached(ids) = change {
@@ -215,17 +242,17 @@ async fn report(
         id_array(joined.into_iter())
     );
     let filled = read_ids(connection, &query).await?;
-    let outdated = take_filled_tables(connection, settings, &mut changes).await?;
     // The task itself requests or reports the rows of a table that it finds unpublished.
     let is_published_by_task = |name: &TableName| {
         let is_late = |it: &Table| it.is_published_late || it.entries.is_empty() && !has_all_tables;
         settings.replication.is_publication_automatic()
             && current.tables.iter().any(|it| it.name == *name && is_late(it))
     };
-    for (table, change) in &changes {
+    let mut relevant = Vec::new();
+    for (table, change) in changes {
         let includes = |column: &str| settings.columns.includes(&format!("{table}.{column}"));
-        let matters: MatchResult<bool> = match change {
-            Change::Entered(_) | Change::Republished if added.contains(*table) => Ok(false),
+        let matters: MatchResult<bool> = match &change {
+            Change::Entered(_) | Change::Republished if added.contains(table) => Ok(false),
             Change::Entered(_) if is_published_by_task(table) => Ok(false),
             Change::Entered(ids) | Change::Attached(ids) => {
                 Ok(ids.iter().any(|id| filled.contains(id)))
@@ -238,51 +265,90 @@ async fn report(
             _ => Ok(true),
         };
         if matters? {
-            drops::count(reason(change), 1);
-            warn!("{}", warning(table, change, &settings.snapshot_command(table)));
+            relevant.push((table, change));
         }
+    }
+    let outdated = take_outdated_tables(connection, settings, &mut relevant).await?;
+    for (table, change) in &relevant {
+        drops::count(reason(change), 1);
+        warn!("{}", warning(table, change, &settings.snapshot_command(table)));
     }
     report_unnamed(settings, former, current);
     Ok(outdated)
 }
 
-/// Removes the new columns that a snapshot can repair, and returns their tables. A snapshot would
-/// duplicate the rows of a table without a key. A constant default reaches a copy with the schema.
-async fn take_filled_tables(
+/// Removes the changes that a snapshot can repair, and returns their tables. A snapshot would
+/// duplicate the rows of a table without a key.
+async fn take_outdated_tables(
     connection: &mut Connection,
     settings: &Settings,
     changes: &mut Vec<(&TableName, Change)>,
-) -> DatabaseResult<Vec<TableName>> {
-    let is_filled = |change: &Change| matches!(change, Change::Column(_, ColumnChange::Filled));
+) -> DatabaseResult<Vec<Outdated>> {
+    let is_repairable = |change: &Change| match change {
+        Change::Entered(_) | Change::Attached(_) => settings.replication.is_publication_automatic(),
+        _ => stale_column(change).is_some(),
+    };
     let mut outdated = Vec::new();
-    if settings.is_outbox || !changes.iter().any(|(_, change)| is_filled(change)) {
+    if settings.is_outbox || !changes.iter().any(|(_, change)| is_repairable(change)) {
         return Ok(outdated);
     }
-    for selection in selection::read(connection, &Patterns::default(), settings).await? {
-        let table = selection.table;
-        if !changes.iter().any(|(name, change)| **name == table.name && is_filled(change))
-            || !(table.has_primary_key && table.is_readable)
-            || !settings.allows_snapshot(&table.name)?
-        {
+    for Selection { table, members, .. } in
+        selection::read(connection, &Patterns::default(), settings).await?
+    {
+        let is_altered = changes.iter().any(|it| *it.0 == table.name && is_repairable(&it.1));
+        let can_read = table.has_primary_key && table.is_readable;
+        if !(is_altered && can_read && settings.allows_snapshot(&table.name)?) {
             continue;
         }
         let publication = settings.replication.streamed_publication();
         let definition = catalog::current(connection, &table, publication, settings).await?;
         let needed = definition.needed_columns(settings)?;
-        let count = changes.len();
-        changes.retain(|(name, change)| {
-            let Change::Column(column, ColumnChange::Filled) = change else { return true };
-            let found = definition.columns.iter().find(|it| it.name == *column);
-            let is_constant = found.and_then(|it| literal(it.default.as_ref()?)).is_some();
-            let is_taken = **name == table.name && needed.contains(&&**column) && !is_constant;
-            if is_taken {
-                info!("column {name}.{column} was added with values, so its table gets a snapshot");
+        let (mut is_stale, mut joined) = (false, Vec::new());
+        changes.retain(|(name, change)| match change {
+            _ if **name != table.name || !is_repairable(change) => true,
+            Change::Entered(ids) | Change::Attached(ids) => {
+                info!(
+                    "table {name} has gained rows that were not streamed, so they get a snapshot"
+                );
+                joined.extend(ids.iter().filter(|id| members.contains(id)));
+                false
             }
-            !is_taken
+            _ => {
+                let column = stale_column(change).unwrap_or_default();
+                let found = definition.columns.iter().find(|it| it.name == column);
+                let has_default = matches!(change, Change::Column(_, ColumnChange::Filled))
+                    && settings.sends_defaults
+                    && found.is_some_and(has_constant_default);
+                let is_taken = needed.contains(&column) && !has_default;
+                if is_taken {
+                    info!("column {name}.{column} has new values, so its table gets a snapshot");
+                }
+                is_stale |= is_taken;
+                !is_taken
+            }
         });
-        outdated.extend((changes.len() < count).then_some(table.name));
+        if is_stale || !joined.is_empty() {
+            outdated.push((table.name, if is_stale { Vec::new() } else { joined }));
+        }
     }
     Ok(outdated)
+}
+
+/// The column whose values a copy may lack. Widening a key is common on the largest tables, and
+/// rarely changes a value, so it only gets a warning.
+fn stale_column(change: &Change) -> Option<&str> {
+    match change {
+        Change::Column(_, ColumnChange::Dropped | ColumnChange::Widened) => None,
+        Change::Column(column, _) => Some(column),
+        _ => None,
+    }
+}
+
+/// Whether the schema gives a copy the column's default. A `numeric` without a scale is a struct,
+/// whose default JSON omits.
+fn has_constant_default(column: &ColumnDefinition) -> bool {
+    let is_struct = column.source.base_name == "numeric" && column.source.modifier < 0;
+    !is_struct && column.default.as_deref().and_then(literal).is_some()
 }
 
 /// Warns of the changes that belong to no known table.
@@ -306,7 +372,10 @@ fn report_unnamed(settings: &Settings, former: &Fingerprint, current: &Fingerpri
 
 const fn reason(change: &Change) -> &'static str {
     match change {
-        Change::Column(_, ColumnChange::NewType | ColumnChange::Rewritten) => "retyped-column",
+        Change::Column(
+            _,
+            ColumnChange::NewType | ColumnChange::Rewritten | ColumnChange::Widened,
+        ) => "retyped-column",
         Change::Column(..) => "altered-column",
         _ => "altered-table",
     }
@@ -362,7 +431,7 @@ fn column_warning(column: &str, change: &ColumnChange, command: &str) -> String 
             "the type of column {column} has other enum labels or attributes, and PostgreSQL does \
             not stream the new values; to send them, run `{command}`"
         ),
-        ColumnChange::Rewritten => format!(
+        ColumnChange::Rewritten | ColumnChange::Widened => format!(
             "column {column} was altered and its table rewritten, which PostgreSQL does not \
             stream; if a USING clause or an expression has changed the values, run `{command}`"
         ),
@@ -417,7 +486,8 @@ mod tests {
         drift.known.learn(&with_column("title"));
         drift.known.learn(&with_column("heading"));
         let position = OffsetMap::new([("lsn", 1_i64.into())]);
-        let restarted = Drift::from_offsets(&position, Some(&drift.offset()), Vec::new());
+        let mut restarted = Drift::default();
+        restarted.restore(&position, Some(&drift.offset()), Vec::new());
         let expected = (true, Some("'a'::text".to_owned()));
         assert_eq!(restarted.known.of_table(16_400)["title"], expected);
         assert_eq!(restarted.offset(), drift.offset());

@@ -9,11 +9,14 @@ use serde::Deserialize;
 
 use super::additions::{self, Additions, table_list};
 use super::catalog::{self, ListedTable};
+use super::{AVOID_DEADLOCK, is_lock_timeout};
 use crate::config::{Patterns, PublicationMode, Settings, TableName};
 use crate::wire::{Connection, DatabaseResult};
 
 /// Another connector has created the same publication, or added the same table, concurrently.
 const DUPLICATE_CODES: [&str; 2] = ["42710", "23505"];
+/// The comment on a publication whose tables the connector chooses.
+const COMMENT: &str = "managed by the Klamm source";
 const ATTEMPTS_MAX: usize = 3;
 const OPERATIONS: [(&str, &str); 4] =
     [("c", "insert"), ("u", "update"), ("d", "delete"), ("t", "truncate")];
@@ -49,6 +52,8 @@ pub(super) struct Publication {
     /// Whether the connector's user may add tables.
     pub(super) is_owned: bool,
     pub(super) has_all_tables: bool,
+    /// Whether an administrator has chosen its tables, instead of a task.
+    pub(super) is_curated: bool,
     pub(super) has_updates: bool,
     /// Whether stored generated columns are published, which needs PostgreSQL 18.
     pub(super) has_generated_columns: bool,
@@ -72,6 +77,15 @@ struct PublishedTable {
 pub(crate) type RowFilters = HashMap<u32, Option<String>>;
 
 impl Publication {
+    /// A change of rows that the connector sends, but that an existing publication omits.
+    pub(super) fn omitted_operation(&self, settings: &Settings) -> Option<&'static str> {
+        let mut operations = OPERATIONS.into_iter().zip(self.operations);
+        let omitted = operations.find(|((code, _), is_published)| {
+            self.exists && !is_published && *code != "t" && !settings.is_skipped(code)
+        });
+        omitted.map(|((_, name), _)| name)
+    }
+
     /// Whether the changes of a table are sent, under any name.
     pub(super) fn includes(&self, table: &ListedTable) -> bool {
         let has = |id: &u32| self.members.contains(id) || self.published.contains(id);
@@ -133,9 +147,8 @@ async fn try_prepare(connection: &mut Connection, settings: &Settings) -> Databa
         return Err(DatabaseError::new(Cause::Schema, refusal));
     }
     let mut changed = None;
-    if let Some(statement) = statement(&former, &additions.tables, settings) {
-        let action = format!("set up publication {name} with `{statement}`");
-        connection.execute(&statement).await.map_err(|error| error.context(action))?;
+    if statement(&former, &additions.tables, settings).is_some() {
+        extend(connection, &former, &additions.tables, settings).await?;
         changed = Some(read(connection, settings).await?);
     }
     let publication = changed.as_ref().unwrap_or(&former);
@@ -165,6 +178,37 @@ async fn try_prepare(connection: &mut Connection, settings: &Settings) -> Databa
         refusal,
         tables,
     })
+}
+
+/// Creates the publication if necessary, and adds the tables.
+///
+/// A statement that holds the lock of one table while it waits for another can deadlock with the
+/// application, which would then fail. So if a table is locked, each table gets its own statement.
+async fn extend(
+    connection: &mut Connection,
+    former: &Publication,
+    tables: &[&ListedTable],
+    settings: &Settings,
+) -> DatabaseResult<()> {
+    let mut run = async |prefix: &str, publication: &Publication, tables: &[&ListedTable]| {
+        let Some(statement) = statement(publication, tables, settings) else { return Ok(()) };
+        let name = &settings.replication.publication;
+        let mut sql = format!("{prefix}{statement}");
+        if settings.replication.is_publication_automatic() && !former.is_curated {
+            sql += &format!("; COMMENT ON PUBLICATION {} IS '{COMMENT}'", quote_identifier(name));
+        }
+        let executed = connection.execute(&sql).await;
+        executed.map_err(|it| it.context(format!("set up publication {name} with `{statement}`")))
+    };
+    match run(AVOID_DEADLOCK, former, tables).await {
+        Err(error) if is_lock_timeout(&error) => run("", former, &[]).await?,
+        result => return result,
+    }
+    let created = Publication { exists: true, ..Publication::default() };
+    for table in tables {
+        run("", &created, &[table]).await?;
+    }
+    Ok(())
 }
 
 /// A partition or child also gets the `FULL` of an ancestor's rule, which PostgreSQL does not pass
@@ -206,6 +250,7 @@ async fn read(connection: &mut Connection, settings: &Settings) -> DatabaseResul
     let query = format!(
         "SELECT p.oid IS NOT NULL AS exists, puballtables IS TRUE AS has_all_tables,
             pg_has_role(pubowner, 'USAGE') IS NOT FALSE AS is_owned,
+            obj_description(p.oid, 'pg_publication') IS DISTINCT FROM '{COMMENT}' AS is_curated,
             coalesce(pubupdate OR pubdelete, {}) AS has_updates,
             coalesce(to_jsonb(p) ->> 'pubgencols' = 's',
                 current_setting('server_version_num')::int >= 180000) AS has_generated_columns,
@@ -223,6 +268,7 @@ async fn read(connection: &mut Connection, settings: &Settings) -> DatabaseResul
         quote_literal(&settings.replication.publication)
     );
     let mut publication: Publication = connection.row(&query).await?;
+    publication.is_curated &= !publication.published.is_empty();
     publication.members = publication.entries.iter().map(|it| it.table_id).collect();
     Ok(publication)
 }
@@ -323,6 +369,11 @@ fn table_gaps(
                     them under the name of its root table, which is not captured"
                 )
             })?
+        } else if listed.is_streamed && !listed.is_logged {
+            format!(
+                "table {table} is unlogged, so its changes are not streamed: set it LOGGED, or \
+                omit it"
+            )
         } else if listed.is_streamed && !listed.is_partitioned {
             format!("table {table} is not in publication {name}, so its changes are not streamed")
         } else {

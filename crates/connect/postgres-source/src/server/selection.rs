@@ -59,7 +59,9 @@ pub(crate) fn select(
     for table in tables.iter().filter(|table| !table.is_partitioned) {
         let lineage = iter::once(&table.id).chain(&table.ancestors).copied();
         let readers: Vec<_> = lineage.filter(|id| included.contains(id)).collect();
-        let owner = if table.is_partition {
+        let owner = if table.is_hidden {
+            None
+        } else if table.is_partition {
             let root = readers.last().filter(|_| settings.replication.publishes_via_root);
             let sender = readers.iter().rfind(|id| published.contains_key(id));
             root.filter(|id| divided.contains(id)).or(sender).or(root).or(readers.first())

@@ -5,8 +5,8 @@
 //!   The value is read only from the row version that the update's transaction wrote, so a record
 //!   never has the value of a later transaction.
 //! - Under a deferrable key, two rows can share a key within a transaction. When one of them
-//! leaves,
-//!   its delete event would remove the other from a copy, so the row that now has the key follows.
+//!   leaves, its delete event would remove the other from a copy, so the row that now has the key
+//!   follows.
 
 use std::collections::HashSet;
 use std::hash::{BuildHasher, RandomState};

@@ -92,10 +92,10 @@ impl PostgresTask {
             let plan = task.plan(&mut connection, stored.as_ref(), slot.as_ref()).await?;
             let stored = stored.filter(|_| !plan.takes_snapshot);
             let added = task.publish(&mut connection, stored.as_ref()).await?;
-            let mut drift = Drift::default();
+            let mut drift = Drift::new(&settings.former_names);
             if let Some(stored) = stored {
                 let own = context.offset(&Drift::partition(&settings.naming.prefix)).await?;
-                drift = Drift::from_offsets(&stored, own.as_ref(), added);
+                drift.restore(&stored, own.as_ref(), added);
             }
             drift.check_at_start(&settings).await;
             if slot.is_some() && plan.resume.is_none() {
@@ -229,6 +229,7 @@ impl PostgresTask {
         let mut streaming = Streaming::new(stream, envelopes, decoder, trail, signals);
         if let Some(monitor) = &self.monitor {
             streaming.known_columns = monitor.known.clone();
+            streaming.known_members = monitor.members.clone();
             streaming.catalog_watch.monitor = Arc::clone(&monitor.wakeup);
         }
         Ok(Phase::Streaming(streaming.into()))
@@ -261,8 +262,8 @@ impl SourceTask for PostgresTask {
         let entry = |record, offset| SourceRecord { record, offset, ends_transaction: None };
         let tables =
             self.monitor.as_mut().filter(|_| offset.is_some()).and_then(Monitor::take_offset);
-        while let Some(table) = self.monitor.as_mut().and_then(Monitor::take_outdated) {
-            self.snapshots.request_table(&table);
+        while let Some((table, members)) = self.monitor.as_mut().and_then(Monitor::take_outdated) {
+            self.snapshots.request_table(&table, &members);
         }
         let offset = offset.map(|(position, offset)| self.complete(position, &offset));
         let tables = tables.map(|offset| SourceOffset {

@@ -7,17 +7,19 @@ use connect_api::source::OffsetMap;
 use tokio::sync::{Notify, mpsc, watch};
 use tokio::task::JoinSet;
 
-use crate::config::{Settings, TableName};
-use crate::server::drift::Drift;
+use crate::config::Settings;
+use crate::server::drift::{Drift, Outdated};
 use crate::server::known_columns::KnownColumns;
+use crate::server::known_members::KnownMembers;
 use crate::server::slot;
 use crate::wire::{self, DatabaseResult, Purpose};
 
 /// Dropping it ends the checks.
 pub(super) struct Monitor {
     offset: watch::Receiver<OffsetMap>,
-    outdated: mpsc::UnboundedReceiver<TableName>,
+    outdated: mpsc::UnboundedReceiver<Outdated>,
     pub(super) known: KnownColumns,
+    pub(super) members: KnownMembers,
     /// Starts the next check at once.
     pub(super) wakeup: Arc<Notify>,
     _checks: JoinSet<()>,
@@ -27,7 +29,8 @@ impl Monitor {
     pub(super) fn start(settings: Arc<Settings>, mut drift: Drift) -> Self {
         let (sender, mut offset) = watch::channel(drift.offset());
         offset.mark_changed();
-        let (mut checks, known) = (JoinSet::new(), drift.known.clone());
+        let (mut checks, known, members) =
+            (JoinSet::new(), drift.known.clone(), drift.members.clone());
         let (requests, outdated) = mpsc::unbounded_channel();
         let request_snapshots =
             move |drift: &mut Drift| drift.outdated.drain(..).for_each(|it| _ = requests.send(it));
@@ -48,11 +51,11 @@ impl Monitor {
                 }
             }
         });
-        Self { offset, outdated, known, wakeup, _checks: checks }
+        Self { offset, outdated, known, members, wakeup, _checks: checks }
     }
 
     /// The next table that needs a snapshot. The tables of a check are available before its offset.
-    pub(super) fn take_outdated(&mut self) -> Option<TableName> {
+    pub(super) fn take_outdated(&mut self) -> Option<Outdated> {
         self.outdated.try_recv().ok()
     }
 

@@ -6,6 +6,7 @@
 use std::collections::VecDeque;
 use std::mem;
 use std::sync::Arc;
+use std::time::Duration;
 
 use connect_api::data::Value;
 use connect_api::{Error, Record, Result};
@@ -17,10 +18,11 @@ use crate::config::TableName;
 use crate::events::{Envelopes, Source, Table, TableDefinition};
 use crate::position::Position;
 use crate::server::selection::{self, Selection};
-use crate::server::{catalog, failure};
+use crate::server::{AVOID_DEADLOCK, catalog, failure, is_lock_timeout};
 use crate::wire::{Cell, Connection, DatabaseResult, Response};
 
 const BATCH_BYTES: usize = 1024 * 1024;
+const LOCK_BACKOFF: Duration = Duration::from_millis(200);
 
 /// Locked tables whose file is newer than the transaction's snapshot. They would appear empty.
 const REWRITTEN_TABLES: &str = "SELECT relnamespace::regnamespace AS schema, relname AS table
@@ -135,6 +137,8 @@ impl Snapshot {
         let publication = settings.replication.streamed_publication().filter(|_| custom.is_none());
         let definition =
             catalog::current(&mut self.connection, table, publication, settings).await?;
+        let misspelt = |error: Error| DatabaseError::new(Cause::Schema, error.message);
+        definition.check_spelling(settings).map_err(misspelt)?;
         let columns = definition.needed_columns(settings)?.into_iter().map(quote_identifier);
         let columns = columns.collect::<Vec<_>>().join(", ");
         let query = custom.unwrap_or_else(|| format!("SELECT {columns} FROM {rows}"));
@@ -193,10 +197,30 @@ impl Scan {
     }
 }
 
-/// Takes one round trip. Unlike `LOCK TABLE`, a query needs a privilege for only one column.
+/// Waits while DDL has a table, and holds no lock meanwhile, because the application's migration
+/// would otherwise fail with a deadlock.
 async fn lock_tables(connection: &mut Connection, tables: &[Selection]) -> DatabaseResult<()> {
+    connection.execute("SAVEPOINT locks").await?;
+    let mut is_first = true;
+    loop {
+        match try_lock_tables(connection, tables).await {
+            Err(error) if is_lock_timeout(&error) && mem::take(&mut is_first) => {
+                tracing::info!("waiting for a lock: {error}");
+            }
+            Err(error) if is_lock_timeout(&error) => {}
+            Err(error) => return Err(error),
+            Ok(()) => return connection.execute("RELEASE locks; RESET lock_timeout").await,
+        }
+        connection.execute("ROLLBACK TO locks").await?;
+        tokio::time::sleep(LOCK_BACKOFF).await;
+    }
+}
+
+/// Takes one round trip. Unlike `LOCK TABLE`, a query needs a privilege for only one column.
+async fn try_lock_tables(connection: &mut Connection, tables: &[Selection]) -> DatabaseResult<()> {
     let queries = tables.iter().map(|it| format!("SELECT FROM {} LIMIT 0", it.table.name.quoted()));
-    connection.start_query(&Vec::from_iter(queries).join(";")).await?;
+    let queries = Vec::from_iter(queries).join(";");
+    connection.start_query(&format!("{AVOID_DEADLOCK}{queries}")).await?;
     for Selection { table, .. } in tables {
         // Each query responds with its columns only.
         connection.next_response().await.map_err(|error| in_table(error, &table.name))?;

@@ -19,6 +19,7 @@ use crate::events::{Decoder, Envelopes, TableDefinition};
 use crate::incremental::Snapshots;
 use crate::position::{Lsn, Position};
 use crate::server::known_columns::KnownColumns;
+use crate::server::known_members::KnownMembers;
 use crate::server::trail::Trail;
 use crate::server::{catalog, failure, publication, selection};
 use crate::wire::pgoutput::{Change, Message, Relation};
@@ -33,6 +34,7 @@ pub(super) struct Streaming {
     decoder: Decoder,
     trail: Trail,
     pub(super) known_columns: KnownColumns,
+    pub(super) known_members: KnownMembers,
     received: vec::IntoIter<Received>,
     /// The connection for the catalog and heartbeat queries; opened on demand.
     queries: Option<Connection>,
@@ -75,6 +77,7 @@ impl Streaming {
             decoder,
             trail,
             known_columns: KnownColumns::default(),
+            known_members: KnownMembers::default(),
             received,
             queries: None,
             catalog_watch: CatalogWatch::new(),
@@ -168,7 +171,7 @@ impl Streaming {
             let executed = snapshots.execute(connection, signal).await;
             executed.map_err(|error| failure(error.context("execute a signal")))?;
         }
-        if signals.is_empty() && !snapshots.read_chunk(connection, commit).await {
+        if signals.is_empty() && !snapshots.read_chunk(connection, commit).await? {
             self.queries = None;
         }
         self.decoder.set_time(clock::now_ns());
@@ -334,7 +337,8 @@ impl Streaming {
 
     async fn look_up(&mut self, relation: &Relation) -> DatabaseResult<Option<Found>> {
         let settings = Arc::clone(&self.envelopes.settings);
-        let (xid, known) = (self.decoder.xid(), self.known_columns.clone());
+        let xid = self.decoder.xid();
+        let known = (self.known_columns.clone(), self.known_members.clone());
         let awaited = (self.visible_xid.replace(xid) != Some(xid)).then_some(xid);
         // Checking the idle connection first would take another round trip.
         if let Some(connection) = &mut self.queries
@@ -358,11 +362,17 @@ impl Streaming {
         if settings.stops_at_truncate && !names.is_empty() {
             names.sort_unstable();
             names.dedup();
+            let alternative = match settings.drops_truncate_events {
+                true => "",
+                false => {
+                    "; or set skipped.operations=none, which sends a truncate event to consumers \
+                    that can apply it"
+                }
+            };
             return Err(Error::permanent(format!(
-                "table {} was truncated, and its copies still have the rows: either delete these \
-                rows from the copies once they have caught up, and set skipped.operations=t, which \
-                ignores every TRUNCATE; or set skipped.operations=none, which sends a truncate \
-                event to consumers that can apply it",
+                "table {} was truncated, and its copies still have the rows: delete these rows \
+                from the copies once they have caught up, and set skipped.operations=t, which \
+                ignores every TRUNCATE{alternative}",
                 names.join(", ")
             )));
         }
@@ -428,7 +438,7 @@ async fn read_definition(
     connection: &mut Connection,
     relation: &Relation,
     settings: &Settings,
-    known: &KnownColumns,
+    (known, members): &(KnownColumns, KnownMembers),
     awaited_xid: Option<u32>,
 ) -> DatabaseResult<Option<Found>> {
     if let Some(xid) = awaited_xid {
@@ -438,6 +448,21 @@ async fn read_definition(
     let mut ancestors = Vec::new();
     if !is_captured || settings.replication.publishes_via_root {
         ancestors = catalog::ancestors(connection, relation.id).await?;
+    }
+    if !is_captured
+        && ancestors.is_empty()
+        && let Some(owner_id) = members.owner(relation.id)
+    {
+        // A former partition that is no longer published has only changes from before it left.
+        let published = publication::row_filters(connection, &settings.replication.publication);
+        if !published.await?.contains_key(&relation.id)
+            && !settings.captured.excludes(&relation.name)?
+        {
+            ancestors = catalog::lineage(connection, owner_id).await?;
+        }
+    } else if !ancestors.is_empty() && settings.captured.excludes(&relation.name)? {
+        let tables = catalog::tables(connection, settings).await?;
+        ancestors.retain(|_| !tables.iter().any(|it| it.id == relation.id && it.is_hidden));
     }
     Ok(match selection::owner(is_captured, ancestors, settings)? {
         Some(owner) => {

@@ -11,6 +11,9 @@ use super::source_type::SourceType;
 use super::temporal::{Temporal, TimeMode};
 use crate::schemas::semantic;
 
+/// The longest bit string whose leading zeros a sink restores from the schema.
+const PADDED_BITS_MAX: usize = 1 << 16;
+
 /// The configuration keys that affect types.
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Modes {
@@ -19,6 +22,8 @@ pub(crate) struct Modes {
     pub(crate) binary: BinaryMode,
     pub(crate) is_interval_text: bool,
     pub(crate) approximates_months: bool,
+    /// Whether a `timetz` keeps its offset, instead of being converted to UTC.
+    pub(crate) keeps_zones: bool,
     pub(crate) is_hstore_map: bool,
     pub(crate) money_scale: i32,
     /// Whether other types are sent as bytes or omitted. If `None`, they are sent as strings.
@@ -152,7 +157,7 @@ impl Codec {
             "date" => temporal(modes.time.date()),
             "time" => temporal(modes.time.time(scale)),
             "timestamp" => temporal(modes.time.timestamp(scale)),
-            "timetz" => temporal(Temporal::ZonedTime),
+            "timetz" => temporal(Temporal::ZonedTime { keeps_zone: modes.keeps_zones }),
             "timestamptz" => temporal(Temporal::ZonedTimestamp { digits: scale as usize }),
             "interval" => temporal(Temporal::Interval { is_text: modes.is_interval_text }),
             "hstore" if modes.is_hstore_map => {
@@ -198,13 +203,16 @@ impl Codec {
     pub(crate) fn loss(&self, text: &str) -> Option<&'static str> {
         match &self.parser {
             Parser::Bits { length } => {
+                let length = length.filter(|length| *length <= PADDED_BITS_MAX);
                 let restored = length.unwrap_or_else(|| text.trim_start_matches('0').len());
                 (text.len() != restored).then_some("length is")
             }
             Parser::Primitive if text.is_empty() && self.schema.kind == Type::Boolean => {
                 Some("length is")
             }
-            Parser::Temporal(Temporal::ZonedTime) if !text.ends_with("+00") => Some("time zone is"),
+            Parser::Temporal(Temporal::ZonedTime { keeps_zone: false }) => {
+                (!text.ends_with("+00") || text.starts_with("24")).then_some("time zone is")
+            }
             Parser::Temporal(Temporal::Interval { is_text: false }) => {
                 let date = text.split('T').next().unwrap_or_default();
                 (date.contains(['Y', 'M']) || text.ends_with("infinity")).then_some("months are")
@@ -213,7 +221,7 @@ impl Codec {
             Parser::Array(items)
                 if matches!(
                     items.parser,
-                    Parser::Temporal(Temporal::ZonedTime | Temporal::Interval { .. })
+                    Parser::Temporal(Temporal::ZonedTime { .. } | Temporal::Interval { .. })
                 ) =>
             {
                 collections::array(&text.into())?.iter().flatten().find_map(|it| items.loss(it))

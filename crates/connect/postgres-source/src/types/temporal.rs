@@ -30,9 +30,16 @@ pub(super) enum Temporal {
     Date(Unit),
     Time(Unit),
     Timestamp(Unit),
-    ZonedTime,
-    ZonedTimestamp { digits: usize },
-    Interval { is_text: bool },
+    /// Debezium converts the time to UTC, which loses its zone.
+    ZonedTime {
+        keeps_zone: bool,
+    },
+    ZonedTimestamp {
+        digits: usize,
+    },
+    Interval {
+        is_text: bool,
+    },
 }
 
 #[derive(Debug, Clone, Copy)]
@@ -92,7 +99,7 @@ impl Temporal {
             Self::Timestamp(Unit::Microseconds) => ("MicroTimestamp", Type::Int64),
             Self::Timestamp(Unit::Nanoseconds) => ("NanoTimestamp", Type::Int64),
             Self::Timestamp(Unit::Iso) => ("IsoTimestamp", Type::String),
-            Self::ZonedTime => ("ZonedTime", Type::String),
+            Self::ZonedTime { .. } => ("ZonedTime", Type::String),
             Self::ZonedTimestamp { .. } => ("ZonedTimestamp", Type::String),
             Self::Interval { is_text: true } => ("Interval", Type::String),
             Self::Interval { is_text: false } => ("MicroDuration", Type::Int64),
@@ -103,7 +110,7 @@ impl Temporal {
     pub(super) const fn zero_text(self) -> &'static str {
         match self {
             Self::Time(_) => "00:00:00",
-            Self::ZonedTime => "00:00:00+00",
+            Self::ZonedTime { .. } => "00:00:00+00",
             Self::Interval { .. } => "PT0S",
             _ => "1970-01-01",
         }
@@ -125,9 +132,16 @@ impl Temporal {
             }
             Self::Time(unit) => unit.value(time_us(text)?)?,
             Self::Timestamp(Unit::Iso) => return Self::ZonedTimestamp { digits: 0 }.parse(text),
+            // The last years overflow only as microseconds.
+            Self::Timestamp(Unit::Milliseconds) => {
+                let at = DateTime::split(text)?;
+                at.day()?.checked_mul(MS_PER_DAY)?.checked_add(time_us(at.time)? / 1000)?.into()
+            }
             Self::Timestamp(unit) => {
                 let at = DateTime::split(text)?;
-                unit.value(at.day()?.checked_mul(DAY_US)?.checked_add(time_us(at.time)?)?)?
+                let at_us = at.day()?.checked_mul(DAY_US)?.checked_add(time_us(at.time)?)?;
+                // A sink reads the largest numbers as infinity, whatever their unit.
+                unit.value(at_us).filter(|it| it.as_i64().is_none_or(|it| it < INFINITE_MS[0]))?
             }
             Self::ZonedTimestamp { digits } => {
                 let at = DateTime::split(text)?;
@@ -135,7 +149,8 @@ impl Temporal {
                 let padding = ".000000".get(fraction..=digits).filter(|_| digits > 0);
                 at.iso(&["T", at.time, padding.unwrap_or_default()])
             }
-            Self::ZonedTime => utc_time(text)?.into(),
+            Self::ZonedTime { keeps_zone: true } => iso_time(text)?.into(),
+            Self::ZonedTime { .. } => utc_time(text)?.into(),
             Self::Interval { is_text } => interval(text, is_text)?,
         })
     }
@@ -202,6 +217,16 @@ fn millionths(text: &str) -> Option<i64> {
     let unit = 10_i64.pow(6_usize.checked_sub(fraction.len())? as u32);
     let fraction = fraction.parse::<i64>().ok()? * if text.starts_with('-') { -unit } else { unit };
     whole.parse::<i64>().ok()?.checked_mul(SECOND_US)?.checked_add(fraction)
+}
+
+/// Rewrites the offset of a time, which PostgreSQL prints without its minutes if they are zero.
+fn iso_time(text: &str) -> Option<String> {
+    let (local, zone) = text.split_at(text.find(['+', '-'])?);
+    Some(match zone {
+        "+00" => format!("{local}Z"),
+        _ if zone.contains(':') => text.to_owned(),
+        _ => format!("{text}:00"),
+    })
 }
 
 fn utc_time(text: &str) -> Option<String> {

@@ -66,6 +66,15 @@ fn months_are_lost_in_an_interval_of_microseconds() {
 }
 
 #[test]
+fn extreme_values_are_exact_or_not_sent_in_their_usual_form() {
+    check(&codec("", "timetz", -1), "24:00:00+00", Some("24:00:00Z"));
+    check(&codec("", "timetz", -1), "12:00:00.5-02", Some("12:00:00.5-02:00"));
+    check(&codec("", "timestamp", 3), "294276-12-31 23:59:59", Some("9224318015999000"));
+    assert!(codec("", "bit", 70_000).loss(&"01".repeat(35_000)).is_some());
+    check(&codec("", "timestamp", -1), "294247-01-10 04:00:30", None);
+}
+
+#[test]
 fn substitutes_fit_their_schemas() {
     for name in TYPES.split(' ') {
         let codec = codec("", name, 4);

@@ -1,14 +1,13 @@
 //! Turns a JSON payload into a value with an inferred schema (`table.expand.json.payload`).
 //!
 //! Invariant: a payload is expanded whole or not at all. Only nulls and empty arrays are left out,
-//! as configured. A fraction becomes a double, as in Debezium, and is reported if that rounds it.
+//! as configured. A fraction becomes a double, as in Debezium, unless that would round it.
 
 use std::collections::{BTreeSet, HashMap};
 use std::fmt;
 use std::mem::discriminant;
 
 use connect_api::data::{BigDecimal, Field, Schema, SchemaAndValue, Type, Value};
-use connect_api::drops;
 use serde::de::{self, Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 
 use crate::config::Adjustment;
@@ -16,7 +15,7 @@ use crate::schemas::structure;
 
 /// From this size on, an integer is parsed as a float, which rounds it.
 const INTEGER_END: f64 = i64::MAX as f64;
-/// Bounds the fields that a warning names.
+/// Bounds the fields that an error names.
 const NAMED_FIELDS_MAX: usize = 10;
 
 type Result<T> = std::result::Result<T, String>;
@@ -45,13 +44,8 @@ impl Expansion {
         let schema = self.schema(&[&json], Some(name))?.ok_or("it is an empty array")?;
         let rounded = rounded_fields(&json, payload, name);
         if !rounded.is_empty() {
-            drops::report("rounded-payload", || {
-                let fields = Vec::from_iter(rounded.iter().take(NAMED_FIELDS_MAX));
-                format!(
-                    "table.expand.json.payload rounds the numbers in {fields:?} to doubles; write \
-                     them as strings"
-                )
-            });
+            let fields = Vec::from_iter(rounded.iter().take(NAMED_FIELDS_MAX));
+            return Err(format!("a double would round the numbers in {fields:?}"));
         }
         Ok(SchemaAndValue::new(schema.clone(), self.value(json, &schema)))
     }
@@ -307,17 +301,14 @@ mod tests {
     }
 
     #[test]
-    fn a_number_that_its_double_rounds_is_named_and_counted() {
+    fn a_number_that_its_double_rounds_keeps_the_payload_a_string() {
         let exact = r#"{"a": [0.1, -0.0, 1.500000000000000000, 1E+2], "b": 9007199254740993}"#;
         let inexact = r#"{"1\"2": "3\\", "is": [true, false], "n": -4, "sum": 99999999999999.99,
             "items": [{"rate": 0.5}, {"rate": 1.123456789012345678}], "tiny": 1e-999, "z": 0.1}"#;
         let fields = |text: &str| rounded_fields(&serde_json::from_str(text).unwrap(), text, "p");
         assert!(fields(exact).is_empty());
         assert_eq!(Vec::from_iter(fields(inexact)), ["p.items.rate", "p.sum", "p.tiny"]);
-        let counts = drops::Drops::default();
-        counts.install();
-        assert!(expand(exact).is_ok() && expand(inexact).is_ok());
-        assert_eq!(counts.counts(), [("rounded-payload", 1)].into());
+        assert!(expand(exact).is_ok() && expand(inexact).unwrap_err().contains(".sum"));
     }
 
     #[test]

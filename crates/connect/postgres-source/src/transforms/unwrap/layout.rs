@@ -9,7 +9,8 @@ pub(super) struct Layout {
     pub(super) envelope: Schema,
     pub(super) before: usize,
     pub(super) after: usize,
-    pub(super) flattened: Schema,
+    /// The schemas for the rows in `after` and `before`, which differ if one has extra values.
+    pub(super) flattened: [Schema; 2],
     pub(super) fields: Vec<Metadata>,
     pub(super) headers: Vec<Metadata>,
 }
@@ -29,29 +30,28 @@ impl Layout {
         let (fields, headers) = (resolve(&options.fields)?, resolve(&options.headers)?);
         let ((before, old_row), (after, row)) =
             (find(envelope, "before")?, find(envelope, "after")?);
-        // A converter may give the two fields different parameters, such as their Protobuf tags.
-        if old_row.kind != row.kind || !matches!(row.kind, Type::Struct(_)) {
-            return Err(Error::data("before and after must be structs with the same schema"));
-        }
         let deleted = Field::new("__deleted", Schema::optional(Type::String));
         let deleted = (options.deletes == Deletes::Rewritten).then_some(deleted);
-        let mut all = row.fields().to_vec();
-        for field in deleted.into_iter().chain(fields.iter().map(|it| it.output.clone())) {
-            if all.iter().any(|it| it.name == field.name) {
-                return Err(Error::data(format!("add field {}: it exists already", field.name)));
+        // A converter may give the two fields different parameters, such as their Protobuf tags.
+        let flatten = |kind: &Type| {
+            let Type::Struct(all) = kind else {
+                return Err(Error::data("before and after must be structs"));
+            };
+            let mut all = all.clone();
+            for field in deleted.iter().chain(fields.iter().map(|it| &it.output)) {
+                if all.iter().any(|it| it.name == field.name) {
+                    return Err(Error::data(format!(
+                        "add field {}: it exists already",
+                        field.name
+                    )));
+                }
+                all.push(field.clone());
             }
-            all.push(field);
-        }
-        let flattened =
-            SchemaBuilder { kind: Type::Struct(all), is_optional: false, ..row.to_builder() };
-        Ok(Self {
-            envelope: envelope.clone(),
-            before,
-            after,
-            flattened: flattened.build(),
-            fields,
-            headers,
-        })
+            let kind = Type::Struct(all);
+            Ok(SchemaBuilder { kind, is_optional: false, ..row.to_builder() }.build())
+        };
+        let flattened = [flatten(&row.kind)?, flatten(&old_row.kind)?];
+        Ok(Self { envelope: envelope.clone(), before, after, flattened, fields, headers })
     }
 }
 

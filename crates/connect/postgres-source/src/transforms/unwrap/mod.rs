@@ -89,15 +89,16 @@ impl ExtractNewRecordState {
         let added: Vec<_> = layout.fields.iter().map(|metadata| metadata.value(&values)).collect();
         record.value = match (values.swap_remove(row_index), options.deletes) {
             (Value::Struct(row), deletes) if !is_delete || deletes == Deletes::Rewritten => {
-                let mut row = row.into_values();
+                let (mut row, flattened) =
+                    (row.into_values(), &layout.flattened[usize::from(is_delete)]);
                 if deletes == Deletes::Rewritten {
                     if options.replaces_nulls {
-                        replace_nulls(&mut row, &layout.flattened);
+                        replace_nulls(&mut row, flattened);
                     }
                     row.push(constant(if is_delete { "true" } else { "false" }));
                 }
                 row.extend(added);
-                record_part(&layout.flattened, row)
+                record_part(flattened, row)
             }
             (_, Deletes::Tombstone) => SchemaAndValue::NULL,
             _ => {

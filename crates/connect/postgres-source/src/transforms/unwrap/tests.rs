@@ -7,7 +7,9 @@ use crate::schemas::{fields, long, string, structure};
 /// The values that a delete event and its tombstone become.
 fn delete(keys: &str) -> Result<Vec<String>> {
     let row = Schema::optional(fields([long("id")]));
-    let kind = fields([("before", row.clone()), ("after", row.clone()), string("op")]);
+    // Extra values can give one of the rows another schema.
+    let other = Schema::optional(fields([long("id"), string("undeclared")]));
+    let kind = fields([("before", row.clone()), ("after", other), string("op")]);
     let envelope = Schema::builder(kind).name("t.Envelope").build();
     let values = vec![structure(&row, vec![1_i64.into()]), Value::Null, "d".into()];
     let mut transform = create(&config(keys))?;
