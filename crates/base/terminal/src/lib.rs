@@ -20,7 +20,7 @@ mod style;
 pub mod words;
 
 pub use interactive::{
-    Progress, Screen, Unit, YES, aside, ask_to_continue, complain, confirm, is_interactive,
+    Progress, Screen, Unit, YES, aside, ask, ask_to_continue, complain, confirm, is_interactive,
     shows_colors,
 };
 pub use style::Style;

@@ -62,7 +62,8 @@ pub(super) async fn delete(caller: &Caller, name: String, drops_slot: bool) -> R
         let listing = connect.send_slow(Method::GET, &format!("{path}/resources")).await;
         resources = Resources::new(slot, listing.map_err(|error| error.to_string()));
     }
-    let mut rows = vec![Difference::removed("Connector", &name), Difference::removed("Class", class)];
+    let mut rows =
+        vec![Difference::removed("Connector", &name), Difference::removed("Class", class)];
     let mut request = None;
     if drops_slot {
         request = resources.drop_request().map_err(ApiError::conflict)?;

@@ -33,28 +33,52 @@ pub(crate) use plan::Plan;
 #[serde(tag = "kind", rename_all = "camelCase", deny_unknown_fields)]
 pub(crate) enum Change {
     CreateTopic(topics::Creation),
-    DeleteTopic { topic: String },
-    AddPartitions { topic: String, total: i32 },
+    DeleteTopic {
+        topic: String,
+    },
+    AddPartitions {
+        topic: String,
+        total: i32,
+    },
     EmptyTopic(emptying::Emptying),
     EditConfig(configs::Edit),
     EditAcls(acls::Edit),
     EditQuotas(quotas::Edit),
-    DeleteGroup { group: String },
+    DeleteGroup {
+        group: String,
+    },
     ResetOffsets(offsets::Reset),
     ElectLeaders(leaders::Election),
     MoveReplicas(replicas::Move),
-    CancelMoves { topic: Option<String> },
+    CancelMoves {
+        topic: Option<String>,
+    },
     ClearThrottles,
     PauseBalancer,
     ResumeBalancer,
-    Connector { name: String, action: connectors::Action },
+    Connector {
+        name: String,
+        action: connectors::Action,
+    },
     CreateConnector(connector_configs::Edit),
     EditConnector(connector_configs::Edit),
-    DeleteConnector { name: String, #[serde(default, rename = "dropsSlot")] drops_slot: bool },
-    ResetConnectorOffsets { name: String },
+    DeleteConnector {
+        name: String,
+        #[serde(default, rename = "dropsSlot")]
+        drops_slot: bool,
+    },
+    ResetConnectorOffsets {
+        name: String,
+    },
     RegisterSchema(schemas::Registration),
-    DeleteSchema { subject: String, version: Option<u32> },
-    SetCompatibility { subject: String, level: String },
+    DeleteSchema {
+        subject: String,
+        version: Option<u32>,
+    },
+    SetCompatibility {
+        subject: String,
+        level: String,
+    },
 }
 
 impl Change {
@@ -78,7 +102,9 @@ impl Change {
             Self::Connector { name, action } => connectors::control(caller, name, action).await,
             Self::CreateConnector(edit) => connector_configs::create(caller, edit).await,
             Self::EditConnector(edit) => connector_configs::edit(caller, edit).await,
-            Self::DeleteConnector { name, drops_slot } => connectors::delete(caller, name, drops_slot).await,
+            Self::DeleteConnector { name, drops_slot } => {
+                connectors::delete(caller, name, drops_slot).await
+            }
             Self::ResetConnectorOffsets { name } => connectors::reset_offsets(caller, name).await,
             Self::RegisterSchema(registration) => schemas::register(caller, registration).await,
             Self::DeleteSchema { subject, version } => {

@@ -19,7 +19,7 @@ pub struct Resource {
     pub kind: String,
     pub name: String,
     statement: String,
-    /// Who else may need the resource.
+    /// Another user that may need the resource.
     shared_with: Option<String>,
 }
 
@@ -106,7 +106,11 @@ mod tests {
     use super::*;
 
     fn resources(slot_user: Option<&str>, publication_user: Option<&str>) -> Resources {
-        let entry = |id: &str, kind: &str, user| json!({"id": id, "kind": kind, "name": id, "statement": "DROP", "shared_with": user});
+        let entry = |id: &str, kind: &str, user| {
+            let mut entry = json!({"id": id, "kind": kind, "name": id, "statement": "DROP"});
+            entry["shared_with"] = json!(user);
+            entry
+        };
         let entries = [entry("s", SLOT, slot_user), entry("p", "publication", publication_user)];
         Resources::new("s", Ok(json!(entries)))
     }

@@ -8,10 +8,10 @@ use std::process::ExitCode;
 use anyhow::{Context, Error, Result};
 use connect::Method;
 use inspection::connector_resources::{DROP_WARNING, Resources, slot_name};
-use terminal::{Style, ask, is_interactive};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
+use terminal::{Style, ask, is_interactive};
 
 use super::session::{self, Session, connector_path, options, report};
 use crate::process::Control;
@@ -20,10 +20,8 @@ const DROP_SLOT: OptionSpec = OptionSpec::flag(
     "drop-slot",
     "Also drop a PostgreSQL source's replication slot, and a publication that only it uses.",
 );
-const KEEP_SLOT: OptionSpec = OptionSpec::flag(
-    "keep-slot",
-    "Keep the slot without asking. This is the default in scripts.",
-);
+const KEEP_SLOT: OptionSpec =
+    OptionSpec::flag("keep-slot", "Keep the slot without asking. This is the default in scripts.");
 
 pub(crate) const CONTROL: Control = Control {
     about: "Deletes connectors. Their offsets remain, for a new connector of the same name.",

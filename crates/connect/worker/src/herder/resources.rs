@@ -25,7 +25,7 @@ pub(crate) struct ListedResource {
     kind: String,
     name: String,
     statement: String,
-    /// Who else may need the resource.
+    /// Another user that may need the resource.
     shared_with: Option<String>,
 }
 
