@@ -2,30 +2,20 @@
 
 import dataclasses
 import os
-import subprocess
-from pathlib import Path
 
 import incremental
 import publishing
 from capture import NO_SCHEMAS, Capture, run_case
 from pipeline import Servers, expect
-from postgres import Postgres
+from postgres import Postgres, install_recent
 from waiting import until
 
 ROW_COUNT = 50_000
 
 
-def install() -> Path:
-    """The programs of a recent server. As root, they must be outside the home folder."""
-    folder = Path("/opt" if os.geteuid() == 0 else Path.home() / ".cache", "klamm-postgres")
-    if not (folder / "bin/postgres").exists():
-        subprocess.run(["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "postgresql>=18"], check=True)
-    return folder / "bin"
-
-
 def check(servers: Servers) -> None:
     if "POSTGRES_BIN" not in os.environ:
-        os.environ["POSTGRES_BIN"] = str(install())
+        os.environ["POSTGRES_BIN"] = str(install_recent())
     hba = ["host all all 127.0.0.1/32 trust", "local replication all trust"]
     with Postgres(servers.scratch, "recent", hba=hba) as postgres:
         servers = dataclasses.replace(servers, postgres=postgres)

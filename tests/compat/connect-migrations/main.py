@@ -15,7 +15,7 @@ from pathlib import Path
 from urllib.request import Request, urlopen
 
 from cluster import Cluster, free_ports
-from connect_worker import JSON_CONVERTER, Worker
+from connect_worker import FORMATS, JSON_CONVERTER, Worker
 from migrations import MIGRATIONS, TABLE, Migration
 from postgres import Postgres
 from process import Process
@@ -23,7 +23,6 @@ from waiting import Failure, NotYet, until
 
 ROOT = Path(__file__).resolve().parents[3]
 PAGE = ROOT / "docs/reference/connect-migrations.md"
-FORMATS = {"JSON": None, "Avro": "avro.AvroConverter", "Protobuf": "protobuf.ProtobufConverter", "JSON Schema": "json.JsonSchemaConverter"}
 # From the best to the worst.
 OUTCOMES = EQUAL, SNAPSHOT, STOPS, OMITTED = "equal", "snapshot", "stops", "omitted"
 SECONDS_MAX = 300
@@ -62,7 +61,6 @@ class Run:
 
     def start(self, converter: str | None) -> None:
         keys = {"": f"io.confluent.connect.{converter}", ".schema.registry.url": self.registry} if converter else {"": JSON_CONVERTER}
-        keys[".replace.null.with.default"] = "false"
         if converter and converter.startswith("json"):
             keys[".object.additional.properties"] = "false"
         converters = {f"{part}.converter{key}": value for part in ("key", "value") for key, value in keys.items()}
@@ -139,7 +137,7 @@ class Run:
     def follow_warnings(self) -> None:
         for name in self.without("is_equal(name)"):
             subject = rf"{name}\.{self.tables[name].column}\b"
-            automatic = rf"column public\.{subject} was added with values, so its table gets a snapshot"
+            automatic = rf"column public\.{subject} has new values, so its table gets a snapshot"
             pattern = rf"does not stream the generated column public\.{subject}|column public\.{subject}.*klamm connectors snapshot"
             pattern += f"|{automatic}"
             until(f"{self.tables[name].name} causes a warning", lambda it=pattern: re.search(it, self.worker.log()))

@@ -19,6 +19,8 @@ from waiting import Failure, NotYet, until
 RESPONSE_SECONDS_MAX = 120
 STRING_CONVERTER = "org.apache.kafka.connect.storage.StringConverter"
 JSON_CONVERTER = "org.apache.kafka.connect.json.JsonConverter"
+# The formats with schemas. Those that use a registry have a converter in `io.confluent.connect`.
+FORMATS = {"JSON": None, "Avro": "avro.AvroConverter", "Protobuf": "protobuf.ProtobufConverter", "JSON Schema": "json.JsonSchemaConverter"}
 DEFAULTS = {
     "key.converter": STRING_CONVERTER,
     "value.converter": STRING_CONVERTER,

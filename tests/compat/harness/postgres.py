@@ -246,6 +246,14 @@ def program(name: str) -> str:
     return str(found)
 
 
+def install_recent() -> Path:
+    """The programs of a recent server. As root, they must be outside the home folder."""
+    folder = Path("/opt" if os.geteuid() == 0 else Path.home() / ".cache", "klamm-postgres")
+    if not (folder / "bin/postgres").exists():
+        subprocess.run(["micromamba", "create", "-qy", "-p", folder, "-c", "conda-forge", "postgresql>=18"], check=True)
+    return folder / "bin"
+
+
 def kill_children(pid: int) -> None:
     """Pauses a process, so that it forks no more children, and kills its children."""
     os.kill(pid, signal.SIGSTOP)

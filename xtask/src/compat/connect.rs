@@ -24,6 +24,7 @@ pub(super) const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "connect-own-worker", work: run_own_worker },
     Stage { name: "connect-migration", work: |root| check(root, "cluster", &["migration"]) },
     Stage { name: "connect-migrations", work: |root| run_python(root, "connect-migrations", &[]) },
+    Stage { name: "connect-types", work: |root| run_python(root, "connect-types", &[]) },
     Stage { name: "connect-debezium", work: |root| check(root, "cdc", &["debezium"]) },
     Stage { name: "connect-slow-link", work: |root| check(root, "slow-link", &[]) },
     Stage { name: "connect-klamm-brokers", work: |root| check(root, "brokers", &["klamm"]) },
