@@ -156,6 +156,26 @@ fn the_digits_after_the_seconds_are_a_fraction() {
 }
 
 #[test]
+fn a_date_that_does_not_exist_is_invalid() {
+    let Factory::Transformation(new) = factory("TimestampConverter$Value") else { panic!() };
+    for (format, text, exists) in [
+        ("MM/dd/yyyy", "28/08/2025", false),
+        ("yyyy-MM-dd", "0000-00-00", false),
+        ("yyyy-MM-dd", "2025-02-29", false),
+        ("yyyy-MM-dd HH:mm:ss.SSS", "2025-02-28 25:00:00.000", false),
+        ("HH:mm:ss", "10:61:00", false),
+        ("yyyy-MM-dd", "2024-02-29T10:00", true),
+        ("yyyy-MM-dd HH:mm:ss", "2016-12-31 23:59:60", true),
+        ("yyyy-MM-dd HH:mm", "2025-02-28 24:00", true),
+        ("ss", "1756393260", true),
+    ] {
+        let mut converter = new(&config(&format!("format={format};target.type=unix"))).unwrap();
+        let record = Record::new("t", SchemaAndValue::schemaless(text));
+        assert_eq!(converter.apply(record, None).is_ok(), exists, "{text}");
+    }
+}
+
+#[test]
 fn a_schema_decides_the_unit_of_a_time_unless_the_key_is_set() {
     let schema = Schema::builder(connect_api::data::Type::Int64);
     let data =

@@ -65,7 +65,13 @@ impl DateFormat {
     /// Parses the start of `text` leniently: 32 January is 1 February. A two-digit year falls
     /// between 80 years before `now_ms` and 20 years after it.
     pub fn parse(&self, text: &str, now_ms: i64) -> Option<i64> {
-        parse::parse(&self.parts, text, now_ms)
+        parse::parse(&self.parts, text, now_ms).map(|fields| fields.resolve())
+    }
+
+    /// As [`Self::parse`], but rejects a date or time that does not exist, such as 32 January.
+    pub fn parse_existing(&self, text: &str, now_ms: i64) -> Option<i64> {
+        let fields = parse::parse(&self.parts, text, now_ms)?;
+        fields.exists().then(|| fields.resolve())
     }
 }
 

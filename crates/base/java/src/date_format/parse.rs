@@ -28,7 +28,7 @@ const ZONES: [(&str, i64); 16] = [
 
 const BLANKS: [char; 2] = [' ', '\t'];
 
-pub(super) fn parse(parts: &[Part], mut text: &str, now_ms: i64) -> Option<i64> {
+pub(super) fn parse(parts: &[Part], mut text: &str, now_ms: i64) -> Option<ParsedFields> {
     let now = Moment::at(now_ms);
     let first_year = now.year - 80;
     let mut fields = ParsedFields::default();
@@ -57,7 +57,7 @@ pub(super) fn parse(parts: &[Part], mut text: &str, now_ms: i64) -> Option<i64> 
     if is_century_ambiguous && fields.resolve() < first_ms {
         fields.add_century();
     }
-    Some(fields.resolve())
+    Some(fields)
 }
 
 /// Reads a number within `width` bytes, and tells whether it consists of exactly two digits.

@@ -4,7 +4,7 @@
 //! range carry over, and missing fields default to 1970-01-01 00:00.
 
 use super::fields::{MonthStart, find_day, week_start, weekday};
-use crate::calendar::MS_PER_DAY;
+use crate::calendar::{MS_PER_DAY, day_of_date};
 
 #[derive(Clone, Copy)]
 pub(super) enum Unit {
@@ -62,6 +62,19 @@ impl ParsedFields {
             find_day(self.year(), |month_start| self.day(month_start) + ms.div_euclid(MS_PER_DAY));
         let ms = ms.rem_euclid(MS_PER_DAY) - self.value(Unit::ZoneMinutes, 0) * 60_000;
         day.wrapping_mul(MS_PER_DAY).wrapping_add(ms)
+    }
+
+    /// Whether no field carries over into a larger one that the text also has. The end of a day,
+    /// 24:00, and a leap second exist.
+    pub(super) fn exists(&self) -> bool {
+        let fits = |unit, larger, last| {
+            self.rank(larger) == 0 || (0..=last).contains(&self.value(unit, 0))
+        };
+        let (month, day) = (self.value(Unit::Month, 1), self.value(Unit::DayOfMonth, 1));
+        (self.rank(Unit::Month) == 0 || day_of_date(self.year(), month, day).is_some())
+            && fits(Unit::HourOfDay, Unit::DayOfMonth, 24)
+            && fits(Unit::Minute, Unit::HourOfDay, 59)
+            && fits(Unit::Second, Unit::Minute, 60)
     }
 
     fn day(&self, month_start: MonthStart) -> i64 {

@@ -39,7 +39,10 @@ pub(crate) fn explains(case: &Json, input: &Json, java: &Json, rust: &Json) -> b
             ("MaskField", _) => java.is_object() && has(input, "Struct"),
             ("TimestampConverter", _) => {
                 let (format, unit) = (&plugin[1]["format"], &plugin[1]["unix.precision"]);
-                [".S", ",S", ":S", "SSSS"].iter().any(|it| has(format, it))
+                let can_carry_over = ["M", "L", "H", "k", "m"].iter().any(|it| has(format, it));
+                let is_rejected = rust.is_object() && !java.is_object();
+                can_carry_over && is_rejected
+                    || [".S", ",S", ":S", "SSSS"].iter().any(|it| has(format, it))
                     || has(unit, "micro")
                     || has(unit, "nano")
             }

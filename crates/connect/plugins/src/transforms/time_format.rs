@@ -3,6 +3,8 @@
 //! In Java's `SimpleDateFormat`, `S` counts milliseconds, so `00.123456` is read as two minutes,
 //! and 5 ms are written as `.000005` or `.5`. Here `S` is a fraction if it follows a period, a
 //! comma or a colon, or if it has more than three letters.
+//!
+//! Java also reads the month 28 as April two years later. Here such a text does not parse.
 
 use java::{DateFormat, DateFormatError};
 
@@ -59,13 +61,14 @@ impl TimeFormat {
         let exact = self.fraction.as_ref().and_then(|fraction| {
             fraction.candidates(text).find_map(|[before, digits, after]| {
                 // The digits are the fraction if a 1 in their place adds one millisecond.
-                let with = |digits| self.whole.parse(&[before, digits, after].concat(), now_ms);
+                let with =
+                    |digits| self.whole.parse_existing(&[before, digits, after].concat(), now_ms);
                 let at_ms = with("000").filter(|at_ms| with("001") == at_ms.checked_add(1))?;
                 let nanoseconds: i128 = format!("{digits:0<NS_DIGITS$.NS_DIGITS$}").parse().ok()?;
                 Some(in_ns(at_ms) + nanoseconds)
             })
         });
-        exact.or_else(|| self.whole.parse(text, now_ms).map(in_ns))
+        exact.or_else(|| self.whole.parse_existing(text, now_ms).map(in_ns))
     }
 }
 
