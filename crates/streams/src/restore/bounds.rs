@@ -138,10 +138,16 @@ impl Lister {
             let epoch_end = if rolled_back.contains(partition) { Some(0) } else { epoch_end };
             // The last record, often a transaction's marker, is in a segment that is not compacted.
             let is_behind = position.offset(partition.partition).is_some_and(|it| it + 1 < end);
-            let tombstone_retention_ms =
-                retentions.get(&partition.topic).copied().filter(|_| is_behind);
-            let bounds =
-                Bounds { topic_id, start, end, epoch_end, listed_at_ms, tombstone_retention_ms };
+            let tombstone_retention_ms = retentions.get(&partition.topic).copied();
+            let bounds = Bounds {
+                topic_id,
+                start,
+                end,
+                epoch_end,
+                listed_at_ms,
+                tombstone_retention_ms,
+                is_behind,
+            };
             let limit = committed.get(partition).map(|next| next.offset);
             let is_source = sources.names.contains(&partition.topic);
             Ok(if is_source { bounds.limited_to(limit) } else { bounds })
@@ -149,14 +155,13 @@ impl Lister {
         bounds.collect()
     }
 
-    /// The `delete.retention.ms` of the compacted topics whose stores have data. A topic that may
-    /// not be described is assumed to have the default, because the permission is optional.
+    /// The `delete.retention.ms` of the compacted topics. A topic that may not be described is
+    /// assumed to have the default, because the permission is optional.
     async fn tombstone_retentions(
         &self,
         positions: &[(TopicPartition, Position)],
     ) -> client::Result<BTreeMap<String, i64>> {
-        let stored = positions.iter().filter(|(_, position)| !position.offsets.is_empty());
-        let topics = stored.map(|(partition, _)| &partition.topic).collect_set();
+        let topics = positions.iter().map(|(partition, _)| &partition.topic).collect_set();
         let resources = Vec::from_iter(topics.into_iter().map(ConfigResource::topic));
         let mut retentions = BTreeMap::new();
         for (topic, entries) in self.0.describe_configs(&resources, false).await {

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::RestoreProgress;
 use super::bounds::SourceTopics;
 use super::fetcher::{Batch, Batches};
-use super::rules::{Bounds, Mode, Remaining};
+use super::rules::{Bounds, Mode, Remaining, expired_tombstones};
 use crate::blocking::Blocking;
 use crate::error::{Error, ErrorKind, Result};
 use crate::record::TaskId;
@@ -47,6 +47,9 @@ struct Changelog {
     remaining: Remaining,
     /// Whether a record without a key was logged. Only the first is.
     has_logged_keyless: bool,
+    tombstone_retention_ms: Option<i64>,
+    /// The last time at which this restoration had read the whole changelog.
+    caught_up_at_ms: Option<i64>,
 }
 
 impl Job {
@@ -64,6 +67,8 @@ impl Job {
             partition,
             remaining,
             has_logged_keyless: false,
+            tombstone_retention_ms: None,
+            caught_up_at_ms: None,
         });
         let (changelogs, started_at) = (changelogs.collect(), Instant::now());
         Self {
@@ -83,12 +88,13 @@ impl Job {
     /// Starts to fetch, given the bounds in the order of [`Self::partitions`].
     pub(super) async fn begin(&mut self, listed: &[Bounds]) -> Result<()> {
         let role = if self.mode == Mode::Active { "active" } else { "standby" };
-        for (Changelog { store, partition, remaining, .. }, bounds) in
+        for (Changelog { store, partition, remaining, tombstone_retention_ms, .. }, bounds) in
             self.changelogs.iter_mut().zip(listed)
         {
             let mut bounds = *bounds;
+            *tombstone_retention_ms = bounds.tombstone_retention_ms;
             // With a short retention, a restoration would otherwise start over at each listing.
-            bounds.tombstone_retention_ms.take_if(|_| self.has_begun);
+            bounds.is_behind &= !self.has_begun;
             if self.sources.names.contains(&partition.topic) {
                 bounds = bounds.of_source(self.mode, &store.position(), partition.partition);
             }
@@ -109,8 +115,12 @@ impl Job {
     }
 
     /// Takes the batches of its changelogs, and writes them to its stores.
+    ///
+    /// A standby that was cut off for longer than the retention of tombstones, and then finds a
+    /// gap, may have missed a deletion. Its store is cleared, and the restoration starts over.
     pub(super) async fn apply(&mut self, batches: &mut Batches, now_ms: i64) -> Result<()> {
-        for Changelog { store, partition, remaining, has_logged_keyless } in &mut self.changelogs {
+        for changelog in &mut self.changelogs {
+            let Changelog { store, partition, remaining, has_logged_keyless, .. } = changelog;
             let Some(Batch { mut records, mut next, mut lag }) = batches.remove(partition) else {
                 continue;
             };
@@ -131,6 +141,18 @@ impl Job {
             let index = partition.partition;
             let mut advanced = *remaining;
             advanced.advance(self.mode, next.offset, lag);
+            if remaining.has_gap(advanced, records.len())
+                && let Some(at_ms) = changelog.caught_up_at_ms
+                && let Some(mismatch) =
+                    expired_tombstones(now_ms - at_ms, changelog.tombstone_retention_ms)
+            {
+                clear(&self.blocking, store, partition, &mismatch.to_string()).await?;
+                (changelog.caught_up_at_ms, self.stage) = (None, Stage::Queued);
+                return Ok(());
+            }
+            if advanced.is_empty() {
+                changelog.caught_up_at_ms = Some(now_ms);
+            }
             write(&self.blocking, store, move |store| {
                 if advanced.is_empty() {
                     store.mark_current(now_ms);
@@ -302,37 +324,68 @@ mod tests {
         log.expect_once("offset 4");
     }
 
-    #[tokio::test]
-    async fn a_store_is_cleared_if_it_last_caught_up_before_the_retention_of_tombstones() {
-        let builder = KeyValueStore::<i64, i64>::builder("counts");
-        let store = Store::open(&builder.spec, Box::<MemoryEngine>::default(), false).unwrap();
-        let partition = TopicPartition::new("changelog", 0);
-        let begin = async |listed_at_ms| {
-            let (task, stores) = (TaskId::new(0, 0), vec![(store.clone(), partition.clone())]);
+    struct Standby {
+        store: Store,
+        partition: TopicPartition,
+    }
+
+    impl Standby {
+        fn new() -> Self {
+            let builder = KeyValueStore::<i64, i64>::builder("counts");
+            let store = Store::open(&builder.spec, Box::<MemoryEngine>::default(), false).unwrap();
+            Self { store, partition: TopicPartition::new("changelog", 0) }
+        }
+
+        /// The changelog has one offset per millisecond, and keeps tombstones for 100 ms.
+        async fn begin(&self, listed_at_ms: i64) -> Job {
+            let stores = vec![(self.store.clone(), self.partition.clone())];
             let (sources, (outcome, _)) = (SourceTopics::default(), watch::channel(None));
+            let task = TaskId::new(0, 0);
             let mut job =
                 Job::new(task, Mode::Standby, stores, sources, Blocking::Threads, outcome);
-            let (end, tombstone_retention_ms) = (listed_at_ms, Some(100));
             let bounds = Bounds {
                 topic_id: 7,
                 start: 0,
-                end,
+                end: listed_at_ms,
                 epoch_end: None,
                 listed_at_ms,
-                tombstone_retention_ms,
+                tombstone_retention_ms: Some(100),
+                is_behind: true,
             };
             job.begin(&[bounds]).await.unwrap();
             job
-        };
-        let mut job = begin(10).await;
-        // The store catches up at 500 ms, and is behind at 600 ms.
-        for (next, lag, now_ms) in [(10_i64, 0, 500), (11, 5, 600)] {
+        }
+
+        async fn advance(&self, job: &mut Job, next: i64, lag: u64, now_ms: i64) {
             let batch = Batch { records: Vec::new(), next: next.into(), lag };
-            job.apply(&mut Batches::from([(partition.clone(), batch)]), now_ms).await.unwrap();
+            job.apply(&mut Batches::from([(self.partition.clone(), batch)]), now_ms).await.unwrap();
         }
+    }
+
+    #[tokio::test]
+    async fn a_store_is_cleared_if_it_last_caught_up_before_the_retention_of_tombstones() {
+        let standby = Standby::new();
+        let mut job = standby.begin(10).await;
+        // The store catches up at 500 ms, and is behind at 600 ms.
+        standby.advance(&mut job, 10, 0, 500).await;
+        standby.advance(&mut job, 11, 5, 600).await;
         for (now_ms, offset) in [(600, Some(11)), (601, None)] {
-            begin(now_ms).await;
-            assert_eq!(store.position().offset(0), offset);
+            standby.begin(now_ms).await;
+            assert_eq!(standby.store.position().offset(0), offset);
         }
+    }
+
+    #[tokio::test]
+    async fn a_running_standby_starts_over_at_a_gap_after_the_retention_of_tombstones() {
+        let standby = Standby::new();
+        let mut job = standby.begin(10).await;
+        // A first restoration may be slow, and an idle changelog may end with a marker.
+        for (next, lag, now_ms) in [(5, 5, 300), (10, 0, 500), (11, 0, 900), (20, 0, 1000)] {
+            standby.advance(&mut job, next, lag, now_ms).await;
+            assert_eq!(standby.store.position().offset(0), Some(next));
+        }
+        standby.advance(&mut job, 30, 0, 1101).await;
+        assert_eq!(standby.store.position().offset(0), None);
+        assert!(matches!(job.stage, Stage::Queued));
     }
 }

@@ -31,8 +31,10 @@ pub(super) struct Bounds {
     pub(super) epoch_end: Option<i64>,
     /// The wall-clock time before the offsets were listed.
     pub(super) listed_at_ms: i64,
-    /// `delete.retention.ms`, if compaction may have removed a record after the store's offset.
+    /// `delete.retention.ms`, if the topic is compacted.
     pub(super) tombstone_retention_ms: Option<i64>,
+    /// Whether compaction may have removed a record after the store's offset.
+    pub(super) is_behind: bool,
 }
 
 /// The reason why the data of a store cannot be continued from its changelog.
@@ -84,10 +86,9 @@ impl Bounds {
         match offset {
             offset if offset > end => Some(Mismatch::BeyondEnd { offset, end }),
             offset if offset < start => Some(Mismatch::BelowStart { offset, start }),
-            offset if offset < end => {
+            offset if offset < end && self.is_behind => {
                 let age_ms = self.listed_at_ms.saturating_sub(position.current_at_ms?);
-                let retention_ms = self.tombstone_retention_ms.filter(|it| age_ms > *it)?;
-                Some(Mismatch::TombstonesExpired { age_ms, retention_ms })
+                expired_tombstones(age_ms, self.tombstone_retention_ms)
             }
             _ => None,
         }
@@ -106,6 +107,12 @@ impl Remaining {
         self.next = next;
         let lag = if mode == Mode::Standby { lag } else { 0 };
         self.end = self.end.max(next.saturating_add_unsigned(lag));
+    }
+
+    /// Whether a batch that led to `advanced` has passed offsets without a record. The last offset
+    /// of the log does not count, because it is often a transaction's marker and never compacted.
+    pub(super) fn has_gap(self, advanced: Self, record_count: usize) -> bool {
+        advanced.next - self.next - record_count as i64 > advanced.is_empty().into()
     }
 
     pub(super) const fn is_empty(self) -> bool {
@@ -137,6 +144,12 @@ impl fmt::Display for Mismatch {
             ),
         }
     }
+}
+
+/// The mismatch of a store that was last current `age_ms` ago, and may lack compacted records.
+pub(super) fn expired_tombstones(age_ms: i64, retention_ms: Option<i64>) -> Option<Mismatch> {
+    let retention_ms = retention_ms.filter(|it| age_ms > *it)?;
+    Some(Mismatch::TombstonesExpired { age_ms, retention_ms })
 }
 
 /// The text before and after the number in the changelog topic of a store with a generated name.
@@ -171,6 +184,7 @@ mod tests {
         epoch_end: None,
         listed_at_ms: 1000,
         tombstone_retention_ms: Some(100),
+        is_behind: true,
     };
 
     fn at(offset: i64, topic_id: u128) -> Position {
