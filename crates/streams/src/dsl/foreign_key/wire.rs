@@ -7,7 +7,8 @@
 //! ```
 //!
 //! Bit 0x80 of the version is set if there is no hash. A subscription of version 0 has no
-//! partition. As in Java, a foreign value of zero bytes is read as absent.
+//! partition. Java reads a foreign value of zero bytes as absent, which drops the joined row, so a
+//! response with such a value has a version of its own.
 
 use bytes::{Buf, BufMut};
 
@@ -17,6 +18,7 @@ use crate::serdes::Serde;
 
 const NO_HASH: u8 = 0x80;
 const RESPONSE_VERSION: u8 = 0x00;
+const EMPTY_VALUE_VERSION: u8 = 0x40;
 
 /// The request of an entry of the left table for the value of a foreign key.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -87,18 +89,27 @@ impl Serde for Subscription {
 
 impl<T: Serde> Serde for Response<T> {
     fn serialize(&self, out: &mut Vec<u8>) -> Result<(), BoxError> {
+        let start = out.len();
         out.put_u8(first_byte(RESPONSE_VERSION, self.hash));
         out.extend(self.hash.iter().flatten());
-        self.value.as_ref().map_or(Ok(()), |value| value.serialize(out))
+        let Some(value) = &self.value else { return Ok(()) };
+        let value_start = out.len();
+        value.serialize(out)?;
+        if out.len() == value_start {
+            out[start] = first_byte(EMPTY_VALUE_VERSION, self.hash);
+        }
+        Ok(())
     }
 
     fn deserialize(mut bytes: &[u8]) -> Result<Self, BoxError> {
         let first = bytes.try_get_u8()?;
-        if first & !NO_HASH != RESPONSE_VERSION {
+        let version = first & !NO_HASH;
+        if !matches!(version, RESPONSE_VERSION | EMPTY_VALUE_VERSION) {
             return Err(unsupported(first));
         }
         let hash = read_hash(first, &mut bytes)?;
-        let value = (!bytes.is_empty()).then(|| T::deserialize(bytes)).transpose()?;
+        let has_value = !bytes.is_empty() || version == EMPTY_VALUE_VERSION;
+        let value = has_value.then(|| T::deserialize(bytes)).transpose()?;
         Ok(Self { hash, value, primary_partition: None })
     }
 }
@@ -126,6 +137,16 @@ mod tests {
             let subscription = Subscription::deserialize(bytes).unwrap();
             assert_eq!(subscription.primary_partition, partition);
             assert_eq!(encode(&subscription).unwrap().unwrap(), bytes);
+        }
+    }
+
+    #[test]
+    fn an_empty_foreign_value_is_not_an_absent_one() {
+        for (value, bytes) in [(None, &b"\x80"[..]), (Some(""), b"\xc0"), (Some("a"), b"\x80a")] {
+            let value = value.map(str::to_owned);
+            let response = Response { hash: None, value, primary_partition: None };
+            assert_eq!(encode(&response).unwrap().unwrap(), bytes);
+            assert_eq!(Response::deserialize(bytes).unwrap(), response);
         }
     }
 
