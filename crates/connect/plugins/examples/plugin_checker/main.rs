@@ -183,7 +183,7 @@ fn plugins_produce_the_recorded_results_of_kafka() {
     assert!(report.differences.is_empty(), "{}", report.differences.join("\n\n"));
     assert!(report.result_count > 1000);
     assert_eq!(
-        report.departure_count, 73,
+        report.departure_count, 88,
         "the rules for departures are broad, so count their uses"
     );
 }
