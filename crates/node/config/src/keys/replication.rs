@@ -20,9 +20,8 @@ pub(super) const REPLICATION_KEYS: &[ConfigKey] = keys! {
     "initial.broker.registration.timeout.ms", Int, Is("60000"), Any, ReadOnly, Used,
         "Time for which a starting broker tries to register with the controller before it exits.";
     "klamm.handover.timeout.ms", Int, Is("10000"), Between(0, 20_000), ReadOnly, Used,
-        "Longest time for which a shutdown or a planned election waits until the followers have \
-         the records that were acknowledged with acks=1. With 0, nothing waits, as in Kafka, and \
-         neither does a reassignment to one replica wait for that replica's fsync.";
+        "Longest time for which a shutdown or a planned election waits for the followers. With 0, \
+         nothing waits, as in Kafka; a reassignment to one replica then does not wait for fsync.";
     "leader.imbalance.check.interval.seconds", Long, Is("300"), AtLeast(1), ReadOnly, Used,
         "Interval between checks for partitions that are not led by their preferred replica.";
     "num.replica.alter.log.dirs.threads", Int, Null, Any, ReadOnly, Used,
