@@ -226,7 +226,7 @@ impl Snapshots {
             let command = self.settings.snapshot_command(&table_name(&table));
             return Err(Error::failed(format!(
                 "the {reason} table {table} needs a snapshot, which has failed: {failure}; fix \
-                that, or go on without its rows with `{command} --stop`"
+                that, or continue without its rows with `{command} --stop`"
             )));
         } else {
             error!(
