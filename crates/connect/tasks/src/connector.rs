@@ -20,8 +20,9 @@ use crate::worker_config::WorkerConfig;
 
 /// The longest timeout of Kafka's clients, in milliseconds.
 const FOREVER: &str = "2147483647";
-/// A partition receives one batch per round trip, so Kafka's 16 KiB would limit the throughput.
-const BATCH_BYTES: &str = "262144";
+/// A partition receives one batch per round trip, which can include an fsync. Kafka's 16 KiB would
+/// limit the throughput, so a batch may be almost as large as brokers allow by default.
+const BATCH_BYTES: &str = "1000000";
 
 /// The state that all connectors of a host share.
 pub(crate) struct Worker {
