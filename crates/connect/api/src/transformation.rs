@@ -11,6 +11,12 @@ pub trait Transformation: Send {
     fn inspects(&self) -> Parts {
         Parts::ALL
     }
+
+    /// Whether [`Self::apply`] may change the topic of a record. Several tables may then share a
+    /// topic, so a sink does not apply the truncations of a source with this transform.
+    fn routes(&self) -> bool {
+        true
+    }
 }
 
 /// Selects the records that a [`Transformation`] applies to.

@@ -46,6 +46,10 @@ impl Transformation for InsertHeader {
     fn inspects(&self) -> Parts {
         Parts::HEADERS
     }
+
+    fn routes(&self) -> bool {
+        false
+    }
 }
 
 impl Configurable for DropHeaders {
@@ -66,6 +70,10 @@ impl Transformation for DropHeaders {
 
     fn inspects(&self) -> Parts {
         Parts::HEADERS
+    }
+
+    fn routes(&self) -> bool {
+        false
     }
 }
 

@@ -51,4 +51,8 @@ impl<T: PartTransform, const IS_KEY: bool> Transformation for OnPart<T, IS_KEY> 
     fn inspects(&self) -> Parts {
         T::OTHER_PARTS | if IS_KEY { Parts::KEY } else { Parts::VALUE }
     }
+
+    fn routes(&self) -> bool {
+        false
+    }
 }

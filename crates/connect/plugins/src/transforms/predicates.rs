@@ -33,6 +33,10 @@ impl Transformation for Filter {
     fn inspects(&self) -> Parts {
         Parts::NONE
     }
+
+    fn routes(&self) -> bool {
+        false
+    }
 }
 
 impl Configurable for HasHeaderKey {

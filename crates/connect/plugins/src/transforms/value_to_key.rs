@@ -50,6 +50,10 @@ impl Transformation for ValueToKey {
     fn inspects(&self) -> Parts {
         Parts::KEY | Parts::VALUE
     }
+
+    fn routes(&self) -> bool {
+        false
+    }
 }
 
 fn project(schema: &Schema, names: &[Text]) -> Result<Projection> {

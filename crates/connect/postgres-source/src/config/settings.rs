@@ -54,7 +54,6 @@ pub(crate) struct Settings {
     pub(crate) is_outbox: bool,
     /// Whether a transform of this connector would drop a truncate event.
     pub(crate) drops_truncate_events: bool,
-    pub(crate) has_router: bool,
     /// Whether the records' schemas tell consumers the defaults of the columns.
     pub(crate) sends_defaults: bool,
     /// The further names under which the rules for columns apply.
@@ -123,7 +122,6 @@ impl Settings {
             stops_at_truncate: is_undecided && !is_outbox,
             is_outbox,
             drops_truncate_events: has_transform("ExtractNewRecordState"),
-            has_router: has_transform("Rout"),
             sends_defaults: true,
             former_names: FormerNames::default(),
             skips_unchanged_rows: parsed.boolean("skip.messages.without.change"),

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use connect_api::data::{Schema, SchemaAndValue, Text, Type, Value};
-use connect_api::source::{COMPLETE_ROW_HEADER, ROUTED_HEADER};
+use connect_api::source::COMPLETE_ROW_HEADER;
 use connect_api::{Bytes, Header, Record};
 
 use super::table::{Event, SCHEMAS_MAX, Table};
@@ -124,13 +124,12 @@ impl Envelopes {
             (source.processed_ns / 1000).into(),
             source.processed_ns.into(),
         ];
-        let is_routed = event.operation == "t" && self.settings.has_router;
-        let marks = [(event.mimics_placeholder, COMPLETE_ROW_HEADER), (is_routed, ROUTED_HEADER)];
-        let marks = marks.into_iter().filter(|(is_set, _)| *is_set);
-        let marks = marks
-            .map(|(_, key)| Header { key: Text::from_static(key), value: SchemaAndValue::NULL });
-        let mut headers = Vec::with_capacity(self.headers.len());
-        headers.extend(event.header.into_iter().chain(marks).chain(self.headers.iter().cloned()));
+        let mark = event.mimics_placeholder.then(|| Header {
+            key: Text::from_static(COMPLETE_ROW_HEADER),
+            value: SchemaAndValue::NULL,
+        });
+        let headers =
+            event.header.into_iter().chain(mark).chain(self.headers.iter().cloned()).collect();
         let keyed = Record {
             key: event.key,
             headers,

@@ -25,6 +25,8 @@ pub(crate) struct Pipeline {
     transforms: Vec<Transform>,
     /// The parts that the transforms and predicates inspect.
     inspected: Parts,
+    /// Whether a transform may change the topic of a record.
+    has_router: bool,
     backoff: Backoff,
     /// Whether the sink applies the truncate events that [`UNWRAP`] would drop.
     pub(crate) keeps_truncations: bool,
@@ -57,6 +59,7 @@ impl Pipeline {
             key: Conversion::new(context, ConverterRole::Key)?,
             value: Conversion::new(context, ConverterRole::Value)?,
             header: Conversion::new(context, ConverterRole::Header)?,
+            has_router: transforms.iter().any(|it| it.transformation.routes()),
             transforms,
             inspected,
             backoff: Backoff::default(),
@@ -68,9 +71,12 @@ impl Pipeline {
     /// fails the task.
     pub(crate) async fn encode(
         &mut self,
-        record: Record,
+        mut record: Record,
         context: &TaskContext,
     ) -> Result<Result<Option<client::Record>, Failure>> {
+        if self.has_router && is_truncate_event(&record) {
+            record.headers.push(Header { key: ROUTED_HEADER.into(), value: SchemaAndValue::NULL });
+        }
         let record = match self.transform(record, None) {
             Ok(Some(record)) => record,
             other => return Ok(other.map(|_| None)),

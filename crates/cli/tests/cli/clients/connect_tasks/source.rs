@@ -4,9 +4,11 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 
 use client::{Producer, Record as RawRecord};
-use connect_api::data::SchemaAndValue;
+use connect_api::data::{Field, Schema, SchemaAndValue, Struct, Type};
 use connect_api::source::TransactionEnd::{self, Abort, Commit};
-use connect_api::source::{OffsetMap, SourceConnector, SourceContext, SourceRecord, SourceTask};
+use connect_api::source::{
+    OffsetMap, ROUTED_HEADER, SourceConnector, SourceContext, SourceRecord, SourceTask,
+};
 use connect_api::{
     ConfigMap, Connector, Error, Factory, Origin, Record, Result, Transformation, async_trait,
 };
@@ -32,6 +34,9 @@ struct Scripted {
 
 /// Fails every other call with a retriable error.
 struct Flaky(bool);
+
+/// A router whose name does not say so.
+struct Merge;
 
 #[test]
 fn an_offset_keeps_its_key_whatever_the_order_of_the_fields() {
@@ -126,6 +131,27 @@ fn reading_offsets_waits_for_an_open_transaction_before_them() {
     });
 }
 
+#[test]
+fn a_truncate_event_is_marked_if_any_transform_may_route() {
+    with_topic("connect-source-routed", 1, async |address| {
+        let settings = [("transforms", "merge"), ("transforms.merge.type", "Merge")];
+        let (worker, mut polls) = worker(address, &settings).await;
+        worker.start(0).await;
+        let fields = vec![Field::new("op", Schema::required(Type::String))];
+        let schema = Schema::builder(Type::Struct(fields)).name("shop.orders.Envelope").build();
+        let events = ["c", "t"].map(|operation| {
+            let envelope = Struct::new(schema.clone(), vec![operation.into()]);
+            let record = Record::new("orders", SchemaAndValue::new(schema.clone(), envelope));
+            SourceRecord::new(record, partition(), offset(1))
+        });
+        polls.recv().await.unwrap().result.send(Ok(events.into())).unwrap();
+        let records = read(&mut subscribed_as(address, &[]).await, 2).await;
+        let marks =
+            records.iter().map(|record| record.headers.iter().any(|it| it.key == ROUTED_HEADER));
+        assert_eq!(Vec::from_iter(marks), [false, true]);
+    });
+}
+
 async fn worker(
     address: SocketAddr,
     settings: &[(&str, &str)],
@@ -134,6 +160,7 @@ async fn worker(
     let plugins = vec![
         plugin("Scripted", Factory::Source(Arc::new(Scripted { polls, initial_offset: None }))),
         plugin("Flaky", Factory::Transformation(|_| Ok(Box::new(Flaky(false))))),
+        plugin("Merge", Factory::Transformation(|_| Ok(Box::new(Merge)))),
     ];
     (Worker::new(address, plugins, settings).await, received)
 }
@@ -199,5 +226,11 @@ impl Transformation for Flaky {
     fn apply(&mut self, record: Record, _: Option<&Origin>) -> Result<Option<Record>> {
         self.0 = !self.0;
         if self.0 { Err(Error::retriable("later")) } else { Ok(Some(record)) }
+    }
+}
+
+impl Transformation for Merge {
+    fn apply(&mut self, record: Record, _: Option<&Origin>) -> Result<Option<Record>> {
+        Ok(Some(Record { topic: "topic".into(), ..record }))
     }
 }
