@@ -1,6 +1,7 @@
 """Wrong configurations, unusual tables and unusable slots. The cases run concurrently."""
 
 from concurrent.futures import ThreadPoolExecutor
+from typing import Any
 
 from capture import NO_SCHEMAS, Capture, run_case
 from certificates import CA
@@ -66,6 +67,10 @@ def odd_names(capture: Capture) -> None:
     expect("the rows", [read["after"], deleted["before"]], [row, row])
 
 
+def inserts(capture: Capture) -> list[dict[str, Any]]:
+    return [record for record in capture.records(1) if record["value"]["op"] != "r"]
+
+
 def altered_tables(capture: Capture) -> None:
     capture.sql("CREATE TABLE keyless (a int)")
     capture.start({"publication.autocreate.mode": "all_tables"})
@@ -84,7 +89,10 @@ def altered_tables(capture: Capture) -> None:
         CREATE TABLE computed (a int, b int, c int GENERATED ALWAYS AS (b) STORED, PRIMARY KEY (a, c));
         INSERT INTO computed VALUES (1, 2);""")
     capture.resume()
-    records = capture.records(3)[1:] + capture.records(1, "public.gone")
+    # The converted column starts a snapshot, whose rows can arrive at any time.
+    capture.wait("the converted row is read", lambda: {"number": 1, "v": "x"} in [it["value"]["after"] for it in capture.records(3)])
+    capture.wait("the last insert is sent", lambda: len(inserts(capture)) >= 2)
+    records = inserts(capture) + capture.records(1, "public.gone")
     expect("the keys", [record["key"] for record in records], [{"id": 2}, {"number": 3}, {"id": 1}])
     rows = [{"id": 2, "v": None}, {"number": 3, "v": "y"}, {"id": 1, "c": "red"}]
     expect("the rows", [record["value"]["after"] for record in records], rows)
