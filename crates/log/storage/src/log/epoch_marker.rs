@@ -20,7 +20,7 @@ use std::fmt;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::mutant;
 
-use super::load::Loaded;
+use super::startup::load::Loaded;
 use super::writer::Writer;
 use super::{Log, LogError};
 use crate::disk::{self, DiskError, DiskErrorKind, OpenMode};

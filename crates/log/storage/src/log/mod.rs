@@ -6,6 +6,9 @@
 //! Callers pass in the high watermark, the leader epoch, and `now_ms`, the wall-clock time in
 //! milliseconds.
 //!
+//! The code in `startup` runs only while the log is opened, and the code in `damage` finds and
+//! repairs damage in an open log. The other modules serve the live log.
+//!
 //! Synchronization:
 //! - The *writer* lock is held for every operation that changes the log's segments, so appends run
 //!   one at a time.
@@ -29,33 +32,21 @@
 mod append;
 mod compaction;
 mod copy;
-mod cut_off;
-mod damaged_copies;
-mod decay;
+mod damage;
 mod discard;
 mod epoch_marker;
-mod epochs;
 mod error;
 mod files;
 mod flush;
-mod gaps;
 mod late;
-mod leftovers;
-mod load;
-mod open;
-mod producer_repair;
 mod producers;
 mod read;
 mod recent;
-mod recovery;
 mod removal;
-mod repair;
 mod replay;
 mod retention;
 mod roll;
-mod saved;
-mod scrub;
-mod settling;
+mod startup;
 mod state;
 mod tiering;
 mod timestamps;
@@ -91,19 +82,19 @@ pub use crate::segment::{
 
 pub use append::{AppendError, AppendOrigin, Appended, Codecs, LeaderAppend};
 pub use copy::Copied;
+pub use damage::repair::{Replacement, SegmentRepair};
+pub use damage::saved::{KeptKind, SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
+pub use damage::scrub::{DamagedSegment, LogPlace, ScrubError};
 pub use error::LogError;
-pub use open::{Damaged, Lost, MisplacedStart, OpenOptions};
 pub use read::{LogSlice, ReadOutcome, ReadRequest};
-pub use repair::{Replacement, SegmentRepair};
 pub use retention::RetentionTime;
-pub use saved::{KeptKind, SavedKind, SavedName, SavedRecords, UNCONFIRMED_RETENTION_MS};
-pub use scrub::{DamagedSegment, LogPlace, ScrubError};
+pub use startup::open::{Damaged, Lost, MisplacedStart, OpenOptions};
 pub use tiering::{SegmentExtent, TierState};
 pub use upload::{SegmentUpload, UploadError};
 
 pub(crate) use compaction::{CleanedSegment, CompactionView};
 use flush::Flushed;
-use recovery::LoadError;
+use startup::recovery::LoadError;
 use state::State;
 use writer::Writer;
 

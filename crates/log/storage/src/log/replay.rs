@@ -9,7 +9,7 @@ use protocol::ids::Offset;
 use protocol::records::{BatchHeader, TransactionResult};
 
 use super::producers;
-use super::recovery::{LoadError, Loader};
+use super::startup::recovery::{LoadError, Loader};
 use super::state::floor_index;
 use crate::disk::DiskError;
 use crate::producer_state::{self, CompletedTransaction, ProducerState, RETRIES_MS_MAX};

@@ -75,7 +75,7 @@ pub(super) struct State {
     /// because a copy that already has a record must not miss the record's later tombstone.
     pub(super) is_copied: bool,
     /// The recovery point that must be checkpointed before the log accepts appends again. The field
-    /// is set if recovery had to leave damage in the log (see `super::settling`).
+    /// is set if recovery had to leave damage in the log (see `super::damage::settling`).
     pub(super) awaited_recovery_point: Option<Offset>,
     /// The end offsets of the gaps that missing segment files have left, and whose records another
     /// replica may still be able to restore.

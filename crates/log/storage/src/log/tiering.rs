@@ -11,8 +11,8 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::{BatchTemplate, EndTransactionMarker, TransactionResult};
 
-use super::recovery::Loader;
 use super::replay::ProducersLoad;
+use super::startup::recovery::Loader;
 use super::state::{State, floor_index};
 use super::writer::Writer;
 use super::{AppendError, Flushed, Log, LogError};

@@ -15,9 +15,9 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 use protocol::records::StoredBatch;
 
-use super::recovery::Loader;
+use super::damage::saved::{SavedKind, SavedName};
 use super::replay::ProducersLoad;
-use super::saved::{SavedKind, SavedName};
+use super::startup::recovery::Loader;
 use super::state::{LogEnd, floor_index};
 use super::writer::Writer;
 use super::{Flushed, Log, LogError, TierState, files};

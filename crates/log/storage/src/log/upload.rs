@@ -11,7 +11,7 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 use tokio::task::coop::consume_budget;
 
-use super::scrub::SegmentView;
+use super::damage::scrub::SegmentView;
 use super::{Log, LogError, LogPlace, ReadFrom, ScrubError, producers};
 use crate::checkpoint::WholeFile;
 use crate::disk::{DiskError, DiskFile};

@@ -15,10 +15,11 @@ use std::sync::Arc;
 
 use protocol::ids::Offset;
 
-use super::state::LogEnd;
-use super::writer::Writer;
-use super::{Log, LogError, cut_off, files};
 use crate::disk::{DirectoryEntry, DiskError, if_there};
+use crate::log::startup::cut_off;
+use crate::log::state::LogEnd;
+use crate::log::writer::Writer;
+use crate::log::{Log, LogError, files};
 use crate::names::{LogFileKind, LogFileName};
 use crate::segment::Segment;
 
@@ -86,7 +87,7 @@ impl KeptKind {
 }
 
 impl SavedName {
-    pub(super) fn of(entry: &DirectoryEntry) -> Option<Self> {
+    pub(in crate::log) fn of(entry: &DirectoryEntry) -> Option<Self> {
         let (_, time) = entry.name.split_once('.').filter(|_| entry.is_directory)?;
         let saved_ms = time.parse().ok()?;
         use SavedKind::{Committed, Replaced, Unconfirmed, Undecided};
@@ -147,7 +148,7 @@ impl Log {
     /// Returns that directory, or `None` if there was nothing to save. Saving sets
     /// `writer.changing_files`, and the caller must then remove the batches from the log and clear
     /// the flag.
-    pub(super) async fn save_tail(
+    pub(in crate::log) async fn save_tail(
         &self,
         writer: &mut Writer,
         segments: &[Arc<Segment>],

@@ -7,19 +7,19 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::records::BatchHeader;
 
-use super::Flushed;
 use super::load::Loaded;
 use super::recovery::Loader;
-use super::state::floor_index;
 use crate::checkpoint;
 use crate::disk::{DiskError, DiskErrorKind};
 use crate::leader_epochs::LeaderEpochs;
+use crate::log::Flushed;
+use crate::log::state::floor_index;
 use crate::segment::{BatchAt, ScanError, Segment};
 
 impl Loader<'_> {
     /// Reconciles the leader epoch cache with the loaded segments, and rewrites
     /// `leader-epoch-checkpoint` if the file differs from the result.
-    pub(super) async fn settle_epochs(
+    pub(in crate::log) async fn settle_epochs(
         &self,
         loaded: &mut Loaded,
         log_start_offset: Offset,
@@ -145,7 +145,7 @@ impl Loaded {
         Ok(is_confirmed || previous < Some(found) && found < expected && !is_history_confirmed)
     }
 
-    pub(super) fn listed_epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
+    pub(in crate::log) fn listed_epoch_at(&self, offset: Offset) -> Option<LeaderEpoch> {
         self.listed_epochs.range(..=offset).next_back().map(|(_, epoch)| *epoch)
     }
 

@@ -13,14 +13,14 @@ use std::path::Path;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::damaged_copies::is_damaged_copy;
-use super::discard::DiscardMarker;
-use super::epoch_marker::EpochMarker;
-use super::files::{self, SEGMENT_KINDS};
 use super::recovery::LoadError;
-use super::saved::SavedName;
 use crate::checkpoint::{IndexChecksum, ListedSegments};
 use crate::disk::{self, DirectoryEntry, Disk, DiskError, OpenMode};
+use crate::log::damage::damaged_copies::is_damaged_copy;
+use crate::log::damage::saved::SavedName;
+use crate::log::discard::DiscardMarker;
+use crate::log::epoch_marker::EpochMarker;
+use crate::log::files::{self, SEGMENT_KINDS};
 use crate::names::{LogFileKind, LogFileName, LogFileStage};
 use crate::segment::{ReadFrom, Scan, SectorReader};
 
@@ -30,49 +30,49 @@ const CHUNK_BYTES: usize = 64 * 1024;
 /// The live files of a partition at startup, and the facts that the segment inventory adds about
 /// them.
 #[derive(Debug, Default)]
-pub(super) struct Listing {
+pub(in crate::log) struct Listing {
     /// All entries that the directory had before leftover files were cleaned up.
-    pub(super) found: Vec<DirectoryEntry>,
+    pub(in crate::log) found: Vec<DirectoryEntry>,
     /// The base offsets of the segments, in ascending order.
-    pub(super) base_offsets: Vec<Offset>,
+    pub(in crate::log) base_offsets: Vec<Offset>,
     /// The base offsets of the segments whose `.log` file is empty.
-    pub(super) empty: BTreeSet<Offset>,
+    pub(in crate::log) empty: BTreeSet<Offset>,
     /// The base offsets of the segments that have an offset index file.
-    pub(super) offset_indexes: BTreeSet<Offset>,
+    pub(in crate::log) offset_indexes: BTreeSet<Offset>,
     /// The base offsets of the segments that have a `.txnindex` file.
-    pub(super) transaction_indexes: BTreeSet<Offset>,
+    pub(in crate::log) transaction_indexes: BTreeSet<Offset>,
     /// The offsets of the producer snapshots, in ascending order.
-    pub(super) snapshots: Vec<Offset>,
+    pub(in crate::log) snapshots: Vec<Offset>,
     /// True if the directory has a subdirectory with records that a truncation has saved, or a
     /// `.damaged` file.
-    pub(super) has_saved_records: bool,
+    pub(in crate::log) has_saved_records: bool,
     /// The marker file of an interrupted operation that was discarding the whole log, if any.
-    pub(super) discard: Option<DiscardMarker>,
+    pub(in crate::log) discard: Option<DiscardMarker>,
     /// The marker file whose name lists the recent leader epochs, if any.
-    pub(super) epoch_marker: Option<EpochMarker>,
+    pub(in crate::log) epoch_marker: Option<EpochMarker>,
     /// One offset from each segment in the segment inventory for which no file with the listed base
     /// offset and size was found. A gap that contains such an offset is not explained by
     /// compaction.
-    pub(super) covered: BTreeSet<Offset>,
+    pub(in crate::log) covered: BTreeSet<Offset>,
     /// The recent leader epochs according to the segment inventory, keyed by their start offsets.
-    pub(super) epochs: BTreeMap<Offset, LeaderEpoch>,
+    pub(in crate::log) epochs: BTreeMap<Offset, LeaderEpoch>,
     /// The checksums of the transaction indexes according to the segment inventory, keyed by the
     /// segment's base offset.
-    pub(super) aborted: BTreeMap<Offset, IndexChecksum>,
+    pub(in crate::log) aborted: BTreeMap<Offset, IndexChecksum>,
 }
 
 /// A file of a segment, or a producer snapshot.
-pub(super) struct LogFile {
-    pub(super) name: LogFileName,
+pub(in crate::log) struct LogFile {
+    pub(in crate::log) name: LogFileName,
     /// The size of the file in bytes.
-    pub(super) size: u64,
+    pub(in crate::log) size: u64,
 }
 
 impl Listing {
     /// Cleans up the leftovers of interrupted operations in `directory`, and lists the remaining
     /// files. Before the leftovers are deleted, they are used to update `listed`, the log's entries
     /// in the segment inventory.
-    pub(super) async fn tidy(
+    pub(in crate::log) async fn tidy(
         disk: &dyn Disk,
         directory: &Path,
         listed: Option<&mut ListedSegments>,
@@ -220,7 +220,7 @@ async fn finish_swap(
 /// Scans a segment file, and returns the offset after its last batch. An unreadable sector is
 /// skipped like corrupt bytes, except in a `.swap` file. There the sector causes an error, so that
 /// an unreadable file does not replace intact segments.
-pub(super) async fn end_of_file(
+pub(in crate::log) async fn end_of_file(
     disk: &dyn Disk,
     directory: &Path,
     name: LogFileName,

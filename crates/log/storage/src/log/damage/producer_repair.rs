@@ -20,18 +20,18 @@ use std::sync::Arc;
 use protocol::ids::Offset;
 use protocol::records::TransactionResult;
 
-use super::replay::Replay;
 use super::scrub::{ScrubError, SegmentView};
-use super::writer::Writer;
-use super::{Log, LogError};
 use crate::cleaner::Pace;
+use crate::log::replay::Replay;
+use crate::log::writer::Writer;
+use crate::log::{Log, LogError};
 use crate::producer_state::{self, ProducerSnapshot};
 use crate::segment::{BatchCheck, ExpectedBatches, ReadFrom, Segment};
 use crate::transaction_index::AbortedTransaction;
 
 /// A replay of the producer state that starts at a damaged segment, and collects corrections for
 /// later snapshots and transaction indexes.
-pub(super) struct ProducerRepair<'a> {
+pub(in crate::log) struct ProducerRepair<'a> {
     log: &'a Log,
     /// The damaged segment. The replay is aborted if this segment is replaced or the log is
     /// truncated.
@@ -54,7 +54,7 @@ enum Correction {
 struct Unpaced;
 
 impl<'a> ProducerRepair<'a> {
-    pub(super) async fn begin(log: &'a Log, view: &'a SegmentView, now_ms: i64) -> Self {
+    pub(in crate::log) async fn begin(log: &'a Log, view: &'a SegmentView, now_ms: i64) -> Self {
         Self::begin_at(log, view, view.segment.base_offset(), now_ms).await
     }
 
@@ -83,7 +83,7 @@ impl<'a> ProducerRepair<'a> {
     /// Rebuilds the aborted transactions of a restored segment that contains or follows offset
     /// gaps, by replaying across the gaps as recovery would. Returns the offset up to which the
     /// transactions are rebuilt. Snapshots and other segments are not corrected.
-    pub(super) async fn index_across_gaps(
+    pub(in crate::log) async fn index_across_gaps(
         mut self,
         new: &Segment,
         pace: &dyn Pace,
@@ -109,7 +109,7 @@ impl<'a> ProducerRepair<'a> {
     /// Replays the `new` segment, which replaces the damaged segment or fills the gap after it, and
     /// corrects the new segment's aborted transactions. Returns the offset up to which those
     /// transactions are verified.
-    pub(super) async fn replay_new(
+    pub(in crate::log) async fn replay_new(
         &mut self,
         new: &Segment,
         pace: &dyn Pace,
@@ -138,7 +138,10 @@ impl<'a> ProducerRepair<'a> {
     }
 
     /// Replays the following sealed segments until the replay ends or reaches the active segment.
-    pub(super) async fn replay_sealed(&mut self, pace: &dyn Pace) -> Result<(), ScrubError> {
+    pub(in crate::log) async fn replay_sealed(
+        &mut self,
+        pace: &dyn Pace,
+    ) -> Result<(), ScrubError> {
         while let Some(base_offset) = self.next
             && let (_, Some(end)) = self.log.segment_bounds(base_offset)
         {
@@ -151,7 +154,7 @@ impl<'a> ProducerRepair<'a> {
     /// Continues the replay, if it has not ended, through the remaining segments including the
     /// active segment, and then saves the corrections. The caller must hold both the writer lock
     /// and the flush lock.
-    pub(super) async fn finish(mut self, _writer: &mut Writer) -> Result<(), ScrubError> {
+    pub(in crate::log) async fn finish(mut self, _writer: &mut Writer) -> Result<(), ScrubError> {
         let log = self.log;
         log.check_unchanged(self.view)?;
         self.replay_sealed(&Unpaced).await?;

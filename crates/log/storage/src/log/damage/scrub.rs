@@ -14,16 +14,16 @@ use std::sync::atomic::Ordering;
 
 use protocol::ids::Offset;
 
-use super::state::floor_index;
-use super::{Log, LogError, producers};
 use crate::cleaner::Pace;
+use crate::log::state::floor_index;
+use crate::log::{Log, LogError, producers};
 use crate::segment::{
     AbortedCheck, BatchAt, BatchCheck, CheckStep, DamageFault, DamagedRange, ExpectedBatches,
     IndexCheck, ReadFrom, ScanError, Segment,
 };
 
 /// The number of bytes that a check or a repair reads between two calls to its throttle, [`Pace`].
-pub(super) const PACE_BYTES: u64 = crate::disk::BACKGROUND_STEP_BYTES as u64;
+pub(in crate::log) const PACE_BYTES: u64 = crate::disk::BACKGROUND_STEP_BYTES as u64;
 /// The number of bytes that are checked after a suspect location. This is more than a fetch or a
 /// coordinator reads at once with the default settings.
 const NEAR_BYTES: u64 = 8 << 20;
@@ -68,18 +68,18 @@ pub enum ScrubError {
 /// A segment whose batches or indexes are damaged.
 #[derive(Debug)]
 pub struct DamagedSegment {
-    pub(super) view: SegmentView,
-    pub(super) read_from: ReadFrom,
+    pub(in crate::log) view: SegmentView,
+    pub(in crate::log) read_from: ReadFrom,
     /// The damaged ranges in ascending order. The list is empty if only an index is damaged.
     pub ranges: Vec<DamagedRange>,
 }
 
 /// A snapshot of a segment and of the log's state for that segment, against which a check runs.
 #[derive(Debug)]
-pub(super) struct SegmentView {
-    pub(super) segment: Arc<Segment>,
-    pub(super) truncations: u64,
-    pub(super) expected: ExpectedBatches,
+pub(in crate::log) struct SegmentView {
+    pub(in crate::log) segment: Arc<Segment>,
+    pub(in crate::log) truncations: u64,
+    pub(in crate::log) expected: ExpectedBatches,
     /// True if the segment is sealed and flushed, so that its index files are complete.
     is_sealed: bool,
 }
@@ -257,7 +257,7 @@ impl Log {
         Ok(())
     }
 
-    pub(super) fn view_segment(&self, offset: Offset) -> SegmentView {
+    pub(in crate::log) fn view_segment(&self, offset: Offset) -> SegmentView {
         let state = self.lock();
         let index = floor_index(&state.segments, offset).unwrap_or(0);
         let (segment, next) = (&state.segments[index], state.segments.get(index + 1));
@@ -275,7 +275,7 @@ impl Log {
         }
     }
 
-    pub(super) async fn next_intact(
+    pub(in crate::log) async fn next_intact(
         &self,
         view: &SegmentView,
         check: &mut BatchCheck,
@@ -296,7 +296,7 @@ impl Log {
         }
     }
 
-    pub(super) async fn pace(
+    pub(in crate::log) async fn pace(
         &self,
         view: &SegmentView,
         pace: &dyn Pace,
@@ -308,13 +308,13 @@ impl Log {
         }
     }
 
-    pub(super) fn check_unchanged(&self, view: &SegmentView) -> Result<(), ScrubError> {
+    pub(in crate::log) fn check_unchanged(&self, view: &SegmentView) -> Result<(), ScrubError> {
         let is_truncated = self.lock().truncations != view.truncations;
         let is_gone = self.retired.load(Ordering::Relaxed) || !self.has_segment(&view.segment);
         if is_truncated || is_gone { Err(ScrubError::Aborted) } else { Ok(()) }
     }
 
-    pub(super) fn check_failed(
+    pub(in crate::log) fn check_failed(
         &self,
         view: &SegmentView,
         error: impl Into<ScanError>,

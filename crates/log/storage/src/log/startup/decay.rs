@@ -29,7 +29,7 @@ impl Loaded {
     /// of the next intact batch if so, and `None` if the log should be truncated. Also records the
     /// leader epochs that begin in the corrupt range, because the repair checks its replacement
     /// batches against those epochs.
-    pub(super) async fn pass_decay(
+    pub(in crate::log) async fn pass_decay(
         &mut self,
         segment: &Segment,
         offset: Offset,

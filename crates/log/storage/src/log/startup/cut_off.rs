@@ -18,24 +18,24 @@ use std::path::{Path, PathBuf};
 
 use protocol::ids::Offset;
 
-use super::files;
 use super::leftovers::Listing;
 use super::load::Loaded;
 use super::recovery::Loader;
 use crate::disk::{DiskError, OpenMode, if_there, remove_if_there};
+use crate::log::files;
 use crate::names::{LogFileKind, LogFileName, LogFileStage};
 use crate::segment::{BATCHES_CHUNK_BYTES, Scan, Segment};
 
 /// The name prefix of the directories for truncated records. A sequence number follows, as in
 /// `cut-off.1`.
-pub(super) const DIRECTORY_PREFIX: &str = "cut-off.";
+pub(in crate::log) const DIRECTORY_PREFIX: &str = "cut-off.";
 
 impl Loader<'_> {
     /// Copies the part of the segment's file that recovery is about to truncate at `end_offset` to
     /// a `cut-off` directory, if that part has intact batches. `next` is the base offset of the
     /// next segment. Returns `None` if the truncation may proceed. If the disk is full and the
     /// records must stay in the log, returns the offset up to which they must stay.
-    pub(super) async fn keep_end(
+    pub(in crate::log) async fn keep_end(
         &self,
         segment: &Segment,
         (end_offset, next): (Offset, Option<Offset>),
@@ -78,7 +78,7 @@ impl Loader<'_> {
 
     /// Returns whether any segment with a base offset of at least `from` has a batch that matches
     /// its checksum.
-    pub(super) async fn has_sound_from(
+    pub(in crate::log) async fn has_sound_from(
         &self,
         from: Offset,
         listing: &Listing,
@@ -99,7 +99,7 @@ impl Loader<'_> {
 
     /// Creates the `cut-off` directory for truncated records, unless this recovery has already
     /// created one. Returns false if the disk has no space for the directory.
-    pub(super) async fn ensure_cut_off_directory(
+    pub(in crate::log) async fn ensure_cut_off_directory(
         &self,
         loaded: &mut Loaded,
     ) -> Result<bool, DiskError> {
@@ -115,7 +115,7 @@ impl Loader<'_> {
     /// Moves the `.log` files of the segments that recovery has dropped to the `cut-off` directory,
     /// if they have intact batches. A log with other replicas skips the files for which the disk
     /// has no space. Deletes the directory again if nothing was saved in it.
-    pub(super) async fn keep_dropped(&self, loaded: &mut Loaded) -> Result<(), DiskError> {
+    pub(in crate::log) async fn keep_dropped(&self, loaded: &mut Loaded) -> Result<(), DiskError> {
         for segment in loaded.dropped.clone() {
             match self.keep_segment(&segment, loaded).await {
                 Err(error) if loaded.is_replicated() && error.is_disk_full() => {

@@ -15,11 +15,11 @@ use protocol::ids::Offset;
 use protocol::mutant;
 use protocol::records::StoredBatches;
 
-use super::leftovers::{Listing, LogFile, end_of_file};
-use super::load::Loaded;
-use super::{Log, LogError, LogSlice, OpenOptions};
 use crate::checkpoint::{ListedSegment, ListedSegments};
 use crate::disk::{Disk, DiskError};
+use crate::log::startup::leftovers::{Listing, LogFile, end_of_file};
+use crate::log::startup::load::Loaded;
+use crate::log::{Log, LogError, LogSlice, OpenOptions};
 use crate::names::{LogFileKind, LogFileStage};
 use crate::segment::Segment;
 
@@ -69,7 +69,7 @@ impl Log {
     }
 
     /// Returns whether `offset` was in a range of missing records when the log was opened.
-    pub(super) fn was_missing(&self, offset: Offset) -> bool {
+    pub(in crate::log) fn was_missing(&self, offset: Offset) -> bool {
         self.missing.iter().any(|missing| missing.contains(&offset))
     }
 
@@ -116,7 +116,7 @@ impl ListedSegments {
     /// segments remain. Also advances `first_base_offset` past leading `.deleted` segments. The
     /// `.deleted` files count because retention or compaction may have run after the inventory was
     /// saved.
-    pub(super) async fn account_for(
+    pub(in crate::log) async fn account_for(
         &mut self,
         disk: &dyn Disk,
         directory: &Path,
@@ -143,7 +143,7 @@ impl Listing {
     /// checkpointed log start offset that exceeds the inventory's value. A log without other
     /// replicas uses only the checksums of the transaction indexes, because nobody could restore
     /// its missing records.
-    pub(super) fn expect_listed(&mut self, options: &mut OpenOptions) {
+    pub(in crate::log) fn expect_listed(&mut self, options: &mut OpenOptions) {
         mutant!(startup_ignores_the_segment_inventory { return });
         let Some(listed) = options.listed.take() else { return };
         self.aborted = listed.aborted;
@@ -173,7 +173,7 @@ impl Listing {
 impl Loaded {
     /// Records any offsets that are missing between the flushed `segment` and the segment that
     /// starts at `next`, unless compaction explains the gap.
-    pub(super) async fn note_gap(
+    pub(in crate::log) async fn note_gap(
         &mut self,
         segment: &Segment,
         next: Offset,

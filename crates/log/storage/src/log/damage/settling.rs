@@ -7,8 +7,8 @@
 
 use protocol::ids::Offset;
 
-use super::{Log, LogError};
 use crate::disk::{DiskError, DiskErrorKind};
+use crate::log::{Log, LogError};
 
 impl Log {
     /// Checks that the log may accept appends after its recovery.

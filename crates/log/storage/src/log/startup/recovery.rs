@@ -20,7 +20,7 @@
 //!   follower can fetch the rest from its leader.
 //! - If the disk has no space to save those records, a log with other replicas deletes them. Any
 //!   other log keeps them in place, like records below the recovery point, and rejects appends
-//!   until a recovery point after them is checkpointed (`super::settling`).
+//!   until a recovery point after them is checkpointed (`crate::log::damage::settling`).
 
 use std::path::Path;
 use std::sync::Arc;
@@ -28,36 +28,36 @@ use std::sync::Arc;
 use protocol::ids::{LeaderEpoch, Offset};
 use protocol::mutant;
 
-use super::files;
 use super::leftovers::Listing;
 use super::load::Loaded;
-use super::replay::{self, ProducersLoad};
 use crate::config::LogConfig;
 use crate::disk::{Disk, DiskError};
+use crate::log::files;
+use crate::log::replay::{self, ProducersLoad};
 use crate::segment::{BatchAt, Damage, Scan, ScanError, Segment, unless_full};
 
 /// The reason why a log could not be loaded.
 #[derive(Debug)]
-pub(super) enum LoadError {
+pub(in crate::log) enum LoadError {
     Disk(DiskError),
     Scan(Arc<Segment>, ScanError),
 }
 
 /// The disk, directory and configuration with which a log's files are loaded.
-pub(super) struct Loader<'a> {
-    pub(super) disk: &'a dyn Disk,
-    pub(super) directory: Arc<Path>,
-    pub(super) config: Arc<LogConfig>,
+pub(in crate::log) struct Loader<'a> {
+    pub(in crate::log) disk: &'a dyn Disk,
+    pub(in crate::log) directory: Arc<Path>,
+    pub(in crate::log) config: Arc<LogConfig>,
 }
 
 /// The result of recovering a segment.
-pub(super) struct Recovered {
+pub(in crate::log) struct Recovered {
     /// The offset after the last batch that recovery has kept in the segment.
-    pub(super) end_offset: Offset,
+    pub(in crate::log) end_offset: Offset,
     /// True if recovery has truncated the segment's file.
-    pub(super) cut: bool,
+    pub(in crate::log) cut: bool,
     /// True if the segment has gaps in its offsets, which indicates that the log was compacted.
-    pub(super) has_gaps: bool,
+    pub(in crate::log) has_gaps: bool,
 }
 
 impl Recovered {
@@ -79,7 +79,7 @@ impl Loader<'_> {
     /// documentation lists the exceptions. Also rebuilds the rest of the indexes, and updates the
     /// leader epochs and the producer state. `next` is the base offset of the following segment, if
     /// there is one.
-    pub(super) async fn recover(
+    pub(in crate::log) async fn recover(
         &self,
         (segment, next): (&Arc<Segment>, Option<Offset>),
         recovery_point: Offset,

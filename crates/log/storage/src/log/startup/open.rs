@@ -14,19 +14,19 @@ use std::sync::{Arc, Mutex};
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::discard::DiscardMarker;
-use super::epoch_marker::EpochMarker;
 use super::leftovers::Listing;
 use super::load::Loaded;
 use super::recovery::{LoadError, Loader};
-use super::replay::{ProducersLoad, Replay};
-use super::state::{LogEnd, Snapshots, State, floor_index};
-use super::writer::Writer;
-use super::{Flushed, Log, LogError, files};
 use crate::checkpoint::{CheckpointError, ListedSegments};
 use crate::config::LogConfig;
 use crate::directory_health::DirectoryHealth;
 use crate::disk::{self, Disk, DiskErrorKind};
+use crate::log::discard::DiscardMarker;
+use crate::log::epoch_marker::EpochMarker;
+use crate::log::replay::{ProducersLoad, Replay};
+use crate::log::state::{LogEnd, Snapshots, State, floor_index};
+use crate::log::writer::Writer;
+use crate::log::{Flushed, Log, LogError, files};
 use crate::producer_state::{self, TransactionGuards};
 use crate::segment::{BatchFault, ScanError, Segment};
 
@@ -397,7 +397,7 @@ impl Loader<'_> {
 impl LoadError {
     /// Converts this error into a [`LogError`], and reports an I/O error to the log directory's
     /// `health`.
-    pub(super) fn report(self, health: &DirectoryHealth, directory: &Path) -> LogError {
+    pub(in crate::log) fn report(self, health: &DirectoryHealth, directory: &Path) -> LogError {
         match self {
             Self::Disk(error) => {
                 health.operation_failed(&error);

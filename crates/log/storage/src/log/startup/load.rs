@@ -1,6 +1,6 @@
 //! Loads the segments of a log at startup, and decides which segments need recovery after a crash.
 //!
-//! `super::recovery` recovers a single segment, and `super::replay` rebuilds the producer state.
+//! `super::recovery` recovers a single segment, and `crate::log::replay` rebuilds the producer state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
@@ -9,79 +9,79 @@ use std::sync::Arc;
 
 use protocol::ids::{LeaderEpoch, Offset};
 
-use super::epoch_marker::EpochMarker;
-use super::files;
 use super::leftovers::Listing;
 use super::open::{Damaged, MisplacedStart, OpenOptions};
 use super::recovery::{LoadError, Loader};
-use super::replay::Replay;
 use crate::checkpoint::{self, CheckpointError};
 use crate::disk::{DiskError, DiskErrorKind, OpenMode};
 use crate::leader_epochs::LeaderEpochs;
+use crate::log::epoch_marker::EpochMarker;
+use crate::log::files;
+use crate::log::replay::Replay;
 use crate::names::LogFileKind;
 use crate::segment::{Damage, Segment, Transactions};
 
 /// The state that is accumulated while the segments of a log are loaded one by one.
-pub(super) struct Loaded {
-    pub(super) segments: Vec<Arc<Segment>>,
-    pub(super) log_start_offset: Offset,
-    pub(super) log_end_offset: Offset,
-    pub(super) recovery_point: Offset,
-    pub(super) high_watermark: Offset,
-    pub(super) leader_epoch: Option<LeaderEpoch>,
+pub(in crate::log) struct Loaded {
+    pub(in crate::log) segments: Vec<Arc<Segment>>,
+    pub(in crate::log) log_start_offset: Offset,
+    pub(in crate::log) log_end_offset: Offset,
+    pub(in crate::log) recovery_point: Offset,
+    pub(in crate::log) high_watermark: Offset,
+    pub(in crate::log) leader_epoch: Option<LeaderEpoch>,
     /// The recent leader epochs according to the segment inventory, keyed by their start offsets.
     /// The list is complete only below the high watermark.
-    pub(super) listed_epochs: BTreeMap<Offset, LeaderEpoch>,
-    pub(super) epoch_marker: Option<EpochMarker>,
+    pub(in crate::log) listed_epochs: BTreeMap<Offset, LeaderEpoch>,
+    pub(in crate::log) epoch_marker: Option<EpochMarker>,
     /// The base offset of the last non-empty segment.
-    pub(super) last_written: Option<Offset>,
+    pub(in crate::log) last_written: Option<Offset>,
     /// The leader epoch of the last batch that recovery has accepted.
-    pub(super) last_batch_epoch: Option<LeaderEpoch>,
-    pub(super) epochs: LeaderEpochs,
+    pub(in crate::log) last_batch_epoch: Option<LeaderEpoch>,
+    pub(in crate::log) epochs: LeaderEpochs,
     /// The leader epochs in `leader-epoch-checkpoint`. The value is empty if the file is missing or
     /// malformed.
-    pub(super) saved_epochs: LeaderEpochs,
-    pub(super) malformed_epochs: Option<CheckpointError>,
+    pub(in crate::log) saved_epochs: LeaderEpochs,
+    pub(in crate::log) malformed_epochs: Option<CheckpointError>,
     /// The offset from which aborted transactions may be missing from the transaction indexes, and
     /// must be rebuilt from the records.
-    pub(super) transactions_missing_from: Option<Offset>,
+    pub(in crate::log) transactions_missing_from: Option<Offset>,
     /// True if the log is or was compacted, so that offset gaps do not imply data loss.
-    pub(super) has_gaps: bool,
+    pub(in crate::log) has_gaps: bool,
     /// True if recovery has truncated the log, so that all later segments are dropped.
-    pub(super) cut: bool,
+    pub(in crate::log) cut: bool,
     /// The segments after the truncation point, newest first, which is the order in which they must
     /// be deleted.
-    pub(super) dropped: Vec<Arc<Segment>>,
+    pub(in crate::log) dropped: Vec<Arc<Segment>>,
     /// The `cut-off` directory for intact records that recovery truncates. The directory is created
     /// as soon as it may be needed.
-    pub(super) place: Option<PathBuf>,
+    pub(in crate::log) place: Option<PathBuf>,
     /// The `cut-off` directory, once truncated records have actually been saved in it.
-    pub(super) kept_in: Option<PathBuf>,
+    pub(in crate::log) kept_in: Option<PathBuf>,
     /// True if intact truncated records were deleted because the disk had no space to save them.
-    pub(super) has_deleted_sound: bool,
+    pub(in crate::log) has_deleted_sound: bool,
     /// The offset ranges that had been flushed, but are missing from the segments.
-    pub(super) missing: Vec<Range<Offset>>,
+    pub(in crate::log) missing: Vec<Range<Offset>>,
     /// The end offsets of the `missing` ranges that another replica may be able to restore.
-    pub(super) gaps_under_repair: BTreeSet<Offset>,
+    pub(in crate::log) gaps_under_repair: BTreeSet<Offset>,
     /// The details of a checkpointed log start offset that is above the log end offset, if any.
-    pub(super) misplaced_start: Option<MisplacedStart>,
+    pub(in crate::log) misplaced_start: Option<MisplacedStart>,
     /// True if damage stays in the log because the disk was too full to save the records after the
     /// damage. The next recovery would truncate the log there.
-    pub(super) keeps_damage: bool,
+    pub(in crate::log) keeps_damage: bool,
     /// The segments whose index entries could not all be written because the disk was full. The
     /// next flush writes the entries.
-    pub(super) unsynced_seals: Vec<Arc<Segment>>,
+    pub(in crate::log) unsynced_seals: Vec<Arc<Segment>>,
     /// The damage that loading has found in the segments.
-    pub(super) damaged: Vec<Damaged>,
+    pub(in crate::log) damaged: Vec<Damaged>,
     /// The current wall-clock time in milliseconds.
-    pub(super) now_ms: i64,
+    pub(in crate::log) now_ms: i64,
     /// The producer state up to the last recovered batch, or `None` if no segment has needed
     /// recovery yet.
-    pub(super) replay: Option<Replay>,
+    pub(in crate::log) replay: Option<Replay>,
 }
 
 impl Loader<'_> {
-    pub(super) async fn load_segments(
+    pub(in crate::log) async fn load_segments(
         &self,
         listing: &Listing,
         options: &OpenOptions,
@@ -365,13 +365,17 @@ impl Loaded {
 
     /// Returns whether the partition has other replicas, from which lost records can be fetched
     /// again.
-    pub(super) const fn is_replicated(&self) -> bool {
+    pub(in crate::log) const fn is_replicated(&self) -> bool {
         self.leader_epoch.is_some()
     }
 
     /// Records the `damage` that was found in `segment`, if any, and returns whether there was
     /// damage.
-    pub(super) fn note_damage(&mut self, segment: &Segment, damage: Option<Damage>) -> bool {
+    pub(in crate::log) fn note_damage(
+        &mut self,
+        segment: &Segment,
+        damage: Option<Damage>,
+    ) -> bool {
         let damage = damage.map(|damage| Damaged {
             base_offset: segment.base_offset(),
             position: damage.position,
@@ -393,7 +397,7 @@ impl Loaded {
 
     /// Records that the aborted transactions from `offset` on may be missing from the transaction
     /// indexes, and must be rebuilt from the records.
-    pub(super) fn transactions_missing_at(&mut self, offset: Offset) {
+    pub(in crate::log) fn transactions_missing_at(&mut self, offset: Offset) {
         let missing_from = self.transactions_missing_from.map_or(offset, |from| from.min(offset));
         self.transactions_missing_from = Some(missing_from);
     }

@@ -8,15 +8,15 @@ use std::path::Path;
 
 use protocol::ids::Offset;
 
-use super::{Log, LogError};
 use crate::disk::{DirectoryEntry, DiskError, OpenMode, if_there, remove_if_there};
+use crate::log::{Log, LogError};
 
 const SUFFIX: &str = ".damaged";
 const HEADER_BYTES_MAX: usize = 256;
 
 /// Returns the file name and the text header of the `.damaged` file for the corrupt bytes at
 /// `position` in `segment`.
-pub(super) fn name_and_header(
+pub(in crate::log) fn name_and_header(
     segment: Offset,
     position: u64,
     Range { start, end }: &Range<Offset>,
@@ -29,7 +29,7 @@ pub(super) fn name_and_header(
     (format!("{:020}-{now_ms}{SUFFIX}", start.0), header)
 }
 
-pub(super) fn is_damaged_copy(entry: &DirectoryEntry) -> bool {
+pub(in crate::log) fn is_damaged_copy(entry: &DirectoryEntry) -> bool {
     !entry.is_directory && entry.name.ends_with(SUFFIX)
 }
 

@@ -19,9 +19,9 @@ use tokio::sync::MutexGuard;
 
 use super::producer_repair::ProducerRepair;
 use super::scrub::{DamagedSegment, PACE_BYTES, ScrubError};
-use super::{CleanedSegment, Log};
 use crate::cleaner::{Pace, SEGMENT_BYTES_MAX};
 use crate::disk::{DiskFile, OpenMode, remove_if_there};
+use crate::log::{CleanedSegment, Log};
 use crate::segment::{
     BatchCheck, DamageFault, DamagedRange, ExpectedBatches, ReadFrom, SectorReader, Segment,
 };
