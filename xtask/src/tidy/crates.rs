@@ -32,6 +32,14 @@ pub(super) struct Dependency {
     pub(super) is_ours: bool,
 }
 
+impl Crate {
+    /// Whether the crate is in one of these folders of `crates`.
+    pub(super) fn is_in(&self, folders: &[&str]) -> bool {
+        let own = Path::new(&self.folder);
+        folders.iter().any(|folder| own.starts_with(Path::new("crates").join(folder)))
+    }
+}
+
 /// Every crate of every workspace of the tree.
 pub(super) fn of_workspaces(root: &Path) -> Result<Vec<Crate>> {
     let mut crates = Vec::new();

@@ -4,7 +4,7 @@
 use super::Finding;
 use super::crates::Crate;
 use super::files::TrackedFile;
-use super::layers::{self, Kind, UnsafeCode};
+use super::layers;
 
 /// Paths that the `clippy.toml` of a pure crate has to ban at least.
 const BANS: &[&str] = &[
@@ -25,16 +25,13 @@ const BANS: &[&str] = &[
 
 /// The fences that `each` lacks.
 pub(super) fn missing(each: &Crate, files: &[TrackedFile]) -> Vec<Finding> {
-    let Some(layer) = layers::of(&each.name) else {
-        return Vec::new();
-    };
     let mut findings = lints_of_workspace(each, files);
-    if layer.kind == Kind::Pure {
+    if layers::is_pure(each) {
         findings.extend(fence_of_pure_crate(each, files));
     }
-    match layer.unsafe_code {
-        UnsafeCode::Forbidden => findings.extend(unsafe_forbidden(each, files)),
-        UnsafeCode::OneModule => findings.extend(unsafe_in_one_module(each, files)),
+    match layers::has_unsafe_module(each) {
+        false => findings.extend(unsafe_forbidden(each, files)),
+        true => findings.extend(unsafe_in_one_module(each, files)),
     }
     findings
 }
@@ -122,17 +119,17 @@ mod tests {
 
     #[test]
     fn a_crate_without_the_lints_of_the_workspace_is_found() {
-        let findings = found("klamm", &[("crates/klamm/Cargo.toml", "[package]\n")]);
+        let findings = found("log/storage", &[("crates/log/storage/Cargo.toml", "[package]\n")]);
         assert_eq!(findings.len(), 1);
-        assert_eq!(found("klamm", &[("crates/klamm/Cargo.toml", LINTS)]).len(), 0);
+        assert_eq!(found("log/storage", &[("crates/log/storage/Cargo.toml", LINTS)]).len(), 0);
     }
 
     #[test]
     fn a_pure_crate_without_fence_is_found_ban_by_ban() {
-        let manifest = ("crates/raft/Cargo.toml", LINTS);
-        assert_eq!(found("raft", &[manifest]).len(), BANS.len());
+        let manifest = ("crates/log/raft/Cargo.toml", LINTS);
+        assert_eq!(found("log/raft", &[manifest]).len(), BANS.len());
         let bans: String = BANS.iter().map(|ban| format!("\"{ban}\"\n")).collect();
-        assert_eq!(found("raft", &[manifest, ("crates/raft/clippy.toml", &bans)]).len(), 0);
+        assert_eq!(found("log/raft", &[manifest, ("crates/log/raft/clippy.toml", &bans)]).len(), 0);
     }
 
     #[test]
@@ -140,29 +137,32 @@ mod tests {
         let bans: String = BANS.iter().map(|ban| format!("\"{ban}\"\n")).collect();
         let files = [
             ("clippy.toml", "# why\nlimit = 7\n"),
-            ("crates/raft/Cargo.toml", LINTS),
-            ("crates/raft/clippy.toml", &bans),
+            ("crates/log/raft/Cargo.toml", LINTS),
+            ("crates/log/raft/clippy.toml", &bans),
         ];
-        let expected = "crates/raft/clippy.toml: does not repeat `limit = 7` of the root";
-        assert_eq!(found("raft", &files), [expected]);
+        let expected = "crates/log/raft/clippy.toml: does not repeat `limit = 7` of the root";
+        assert_eq!(found("log/raft", &files), [expected]);
     }
 
     #[test]
     fn a_crate_that_does_not_forbid_unsafe_code_is_found() {
-        let manifest = ("crates/klamm/Cargo.toml", LINTS);
-        assert_eq!(found("klamm", &[manifest, ("crates/klamm/src/main.rs", "")]).len(), 1);
+        let manifest = ("crates/log/storage/Cargo.toml", LINTS);
+        assert_eq!(
+            found("log/storage", &[manifest, ("crates/log/storage/src/main.rs", "")]).len(),
+            1
+        );
     }
 
     #[test]
     fn a_second_module_with_unsafe_code_is_found() {
         let files = [
-            ("crates/klamm/Cargo.toml", LINTS),
-            ("crates/klamm/src/lib.rs", "#![deny(unsafe_code)]"),
-            ("crates/klamm/src/one.rs", "#![allow(unsafe_code)]"),
-            ("crates/klamm/src/two.rs", "#[expect(unsafe_code, reason = \"\")]"),
+            ("crates/log/storage/Cargo.toml", LINTS),
+            ("crates/log/storage/src/lib.rs", "#![deny(unsafe_code)]"),
+            ("crates/log/storage/src/one.rs", "#![allow(unsafe_code)]"),
+            ("crates/log/storage/src/two.rs", "#[expect(unsafe_code, reason = \"\")]"),
         ];
-        assert_eq!(found("klamm", &files[..3]).len(), 0);
-        let expected = "crates/klamm/src/two.rs: is a second module with unsafe code";
-        assert_eq!(found("klamm", &files), [expected]);
+        assert_eq!(found("log/storage", &files[..3]).len(), 0);
+        let expected = "crates/log/storage/src/two.rs: is a second module with unsafe code";
+        assert_eq!(found("log/storage", &files), [expected]);
     }
 }

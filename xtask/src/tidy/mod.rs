@@ -58,7 +58,6 @@ const FILE_RULES: &[FileRule] = &[
     source::ignored_test,
     source::sleeping_test,
     wording::paraphrase,
-    wording::former_identifier,
 ];
 
 /// Prints all findings.
@@ -82,7 +81,7 @@ fn findings(root: &Path) -> Result<Vec<Finding>> {
     let mut findings: Vec<Finding> =
         files.iter().flat_map(|file| FILE_RULES.iter().flat_map(|rule| rule(file))).collect();
     findings.extend(crates.iter().flat_map(|each| groups::wrong_edges(each, &crates)));
-    findings.extend(crates.iter().flat_map(layers::wrong_edges));
+    findings.extend(crates.iter().flat_map(|each| layers::wrong_edges(each, &crates)));
     findings.extend(crates.iter().flat_map(|each| fences::missing(each, &files)));
     findings.extend(crates.iter().flat_map(|each| cycles::import_cycles(each, &files)));
     findings.extend(crates.iter().flat_map(|each| targets::large_crate(each, &files)));

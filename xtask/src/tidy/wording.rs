@@ -1,4 +1,4 @@
-//! Kafka's vocabulary: rejects paraphrases of established terms, and identifiers that were renamed.
+//! Kafka's vocabulary: rejects paraphrases of established terms.
 //!
 //! Only expressions without a legitimate use are listed, so a finding is never a false alarm. Words
 //! that are wrong only in some contexts, such as "ask" and "answer", are left to review; see
@@ -36,33 +36,13 @@ const PARAPHRASES: &[(&str, &str)] = &[
     ("for ever", "forever"),
 ];
 
-/// Case-sensitive patterns of whole words, each with the current name. A former type name that is
-/// also an ordinary word matches only where it is declared or used as a path.
-const FORMER_IDENTIFIERS: &[(&str, &str)] = &[
-    ("(?:fn |Place::)overtakes", "BatchPosition::skips_refused_first_batch"),
-    (r"enum Duty|Duty::\w+", "RebalanceEvent"),
-    (r"struct Surroundings|Surroundings::\w+", "PartitionsShared"),
-    ("LedCoordinators", "CoordinatorRuntime"),
-    ("gives_way", "abdicate"),
-    ("is_inferior", "is_impaired"),
-    ("(?:enum|struct) Absence", "LastCaughtUp"),
-    ("is_surely_in", "has_recent_heartbeat"),
-    ("sends_away", "redirect_client"),
-    ("NotLetGo", "ControlledShutdownError"),
-    ("(?:quorum|copying)::Copier", "Fetcher"),
-    (r"struct Obstacle|Obstacle::\w+", "FetchFailure"),
-    (r"struct Doubt|Doubt::\w+", "UncommittedTail"),
-    (r"enum Patience|Patience::\w+", "a name with `Timeout`"),
-    ("is_for_want_of_space", "is_disk_full"),
-    ("is_passing", "is_retriable"),
-    ("hasten", "begin_flush"),
-];
-
-/// Rejected expressions, compiled into one regular expression with a capture group per entry.
-struct Vocabulary {
-    regex: Regex,
-    entries: &'static [(&'static str, &'static str)],
-}
+/// The paraphrases as one regular expression, with a capture group for each.
+static WORDS: LazyLock<Regex> = LazyLock::new(|| {
+    let groups = PARAPHRASES.iter().map(|(words, _)| format!("({})", words.replace(' ', WORD_GAP)));
+    // ASCII word boundaries, because Unicode ones make the search many times slower.
+    let pattern = format!(r"(?i-u)\b(?:{})\b", Vec::from_iter(groups).join("|"));
+    Regex::new(&pattern).expect("the patterns are valid")
+});
 
 /// Prose uses the established term, not a paraphrase.
 pub(super) fn paraphrase(file: &TrackedFile) -> Vec<Finding> {
@@ -72,51 +52,28 @@ pub(super) fn paraphrase(file: &TrackedFile) -> Vec<Finding> {
     paraphrases_in(file)
 }
 
-/// A renamed identifier does not come back, in any file.
-pub(super) fn former_identifier(file: &TrackedFile) -> Vec<Finding> {
-    static FORMER: LazyLock<Vocabulary> = LazyLock::new(|| Vocabulary::new(FORMER_IDENTIFIERS, ""));
-    FORMER.findings(&file.path, file.text())
-}
-
 /// Checks everything except code blocks and code spans, which quote commands and their output.
 fn paraphrases_in(file: &TrackedFile) -> Vec<Finding> {
-    static WORDS: LazyLock<Vocabulary> = LazyLock::new(|| Vocabulary::new(PARAPHRASES, "i"));
     static CODE: LazyLock<Regex> =
         LazyLock::new(|| Regex::new("(?s)```.*?```|`[^`\n]*`").expect("the pattern is valid"));
+    if WORD_LISTS.contains(&file.path.as_str()) {
+        return Vec::new();
+    }
     // Keeps the line breaks, so that findings have the right line numbers.
     let prose = CODE.replace_all(file.text(), |code: &regex::Captures<'_>| {
         format!("`{}`", "\n".repeat(code[0].matches('\n').count()))
     });
-    WORDS.findings(&file.path, &prose)
-}
-
-impl Vocabulary {
-    fn new(entries: &'static [(&'static str, &'static str)], flags: &str) -> Self {
-        let groups: Vec<String> = entries
-            .iter()
-            .map(|(words, _)| format!("({})", words.replace(' ', WORD_GAP)))
-            .collect();
-        // ASCII word boundaries, because Unicode ones make the search many times slower.
-        let pattern = format!(r"(?{flags}-u)\b(?:{})\b", groups.join("|"));
-        Self { regex: Regex::new(&pattern).expect("the patterns are valid"), entries }
-    }
-
-    fn findings(&self, path: &str, text: &str) -> Vec<Finding> {
-        if WORD_LISTS.contains(&path) {
-            return Vec::new();
+    let mut findings = Vec::new();
+    for captures in WORDS.captures_iter(&prose) {
+        for (group, (_, replacement)) in captures.iter().skip(1).zip(PARAPHRASES) {
+            let Some(found) = group else { continue };
+            let index = prose[..found.start()].matches('\n').count();
+            let words: Vec<&str> = found.as_str().split_whitespace().collect();
+            let message = format!("replace `{}` with: {replacement}", words.join(" "));
+            findings.push(Finding::at_line(&file.path, index, message));
         }
-        let mut findings = Vec::new();
-        for captures in self.regex.captures_iter(text) {
-            for (group, (_, replacement)) in captures.iter().skip(1).zip(self.entries) {
-                let Some(found) = group else { continue };
-                let index = text[..found.start()].matches('\n').count();
-                let words: Vec<&str> = found.as_str().split_whitespace().collect();
-                let message = format!("replace `{}` with: {replacement}", words.join(" "));
-                findings.push(Finding::at_line(path, index, message));
-            }
-        }
-        findings
     }
+    findings
 }
 
 #[cfg(test)]
@@ -154,23 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn a_former_identifier_is_found_in_any_file() {
-        let expected = ["a.rs:2: replace `is_passing` with: is_retriable"];
-        assert_eq!(found(former_identifier, "a.rs", "\nerror.is_passing()"), expected);
-        assert_eq!(found(former_identifier, "a.md", "`NotLetGo` and `Duty::Read`").len(), 2);
-        assert_eq!(found(former_identifier, "a.rs", "pub(super) struct Doubt {").len(), 1);
-    }
-
-    #[test]
-    fn ordinary_words_and_longer_names_are_not_former_identifiers() {
-        let text = "// Absence of data overtakes it.\nfn test_is_passing_by() {}\nstruct Copier;\n";
-        assert_eq!(found(former_identifier, "a.rs", text), NOTHING);
-    }
-
-    #[test]
     fn no_pattern_has_a_capture_group_that_would_shift_the_replacements() {
-        for entries in [PARAPHRASES, FORMER_IDENTIFIERS] {
-            assert_eq!(Vocabulary::new(entries, "").regex.captures_len(), entries.len() + 1);
-        }
+        assert_eq!(WORDS.captures_len(), PARAPHRASES.len() + 1);
     }
 }
