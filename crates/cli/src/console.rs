@@ -11,20 +11,19 @@ use anyhow::{Context, Result, ensure};
 use client::Address;
 use client::properties::librdkafka_hint;
 use console::{ConnectCluster, Lookup, Settings};
+use daemon::log_levels;
+use process::{CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url, environment};
 use protocol::sync::lock;
 use rest::https_acceptor;
 use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
+use target::https::read_settings;
+use target::local;
+use target::profiles::{Endpoint, Service};
+use target::services::{self, Given};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 use terminal::output::Output;
-use tools::cluster::local;
-use tools::profiles::{Endpoint, Service};
-use tools::system;
-
-use crate::https::read_settings;
-use crate::process::{self, CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url};
-use crate::services::{self, Given};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Serves a web console for a Klamm or Apache Kafka cluster, and prints its address. The \
@@ -121,9 +120,9 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     };
     process::c_library::conserve_memory();
-    let variables = system::variables();
+    let variables = environment::variables();
     let starter = Starter::recognize(&variables)?;
-    process::install_log(&variables, out.objects().is_some())?;
+    log_levels::install(&variables, out.objects().is_some())?;
     process::raise_descriptor_limit();
     // `klamm cluster stop` must not find a console that somebody started separately.
     let _presence =
@@ -165,7 +164,7 @@ async fn serve(
 fn settings(values: &Values) -> Result<Settings> {
     let text = |option: OptionSpec| values.last(option.long).map(str::to_owned);
     let command_config = text(OptionSpec::COMMAND_CONFIG);
-    let properties = tools::cluster::properties(command_config.as_deref(), std::iter::empty())?;
+    let properties = target::cluster::properties(command_config.as_deref(), std::iter::empty())?;
     // An application's file has many properties that the console has no use for.
     for name in properties.unread() {
         if let Some(hint) = librdkafka_hint(name) {
@@ -177,7 +176,7 @@ fn settings(values: &Values) -> Result<Settings> {
     let connect = lookup(values, Service::Connect, &bootstrap_servers, connect_cluster)?;
     let schema_registry = lookup(values, Service::Registry, &bootstrap_servers, schema_registry)?;
     let connection_options =
-        tools::cluster::connection_options(&bootstrap_servers, command_config.as_deref());
+        target::cluster::connection_options(&bootstrap_servers, command_config.as_deref());
     let host = values.last(HOST.long).unwrap_or("127.0.0.1").trim_matches(['[', ']']);
     let tls = file(values, TLS_CONFIG.long)?.as_ref().map(https_acceptor).transpose()?;
     Ok(Settings {

@@ -1,9 +1,7 @@
-//! The program `klamm`: the command line, and the node assembled from its crates.
-//!
-//! Not the job of this crate: what a node or a tool decides. Here arguments are read, the parts
-//! that a command needs are chosen, and failures become messages and exit codes.
+//! The `klamm` program. Start with `shell`, which finds and runs the command that the arguments
+//! name. The other modules start the products that are not a node.
 
-#![deny(unsafe_code)]
+#![forbid(unsafe_code)]
 #![cfg_attr(
     not(all(
         feature = "apply",
@@ -19,23 +17,16 @@
     )
 )]
 
-#[cfg(feature = "apply")]
-mod apply;
+#[cfg(feature = "connect")]
 mod connect;
 #[cfg(feature = "console")]
 mod console;
 #[cfg(feature = "zookeeper")]
 mod container;
-mod failure;
-mod https;
-mod node_tools;
-mod platform;
-mod process;
 #[cfg(feature = "schemas")]
 mod schemas;
-mod server;
-mod services;
 mod shell;
+mod stop_workers;
 #[cfg(feature = "zookeeper")]
 mod zookeeper;
 
@@ -43,9 +34,17 @@ use std::process::ExitCode;
 
 fn main() -> ExitCode {
     process::abort_at_panics();
-    process::apply_krb5_property(&tools::system::variables());
+    apply_krb5_property(&process::environment::variables());
     #[cfg(feature = "connect")]
     ::connect::run_if_child(connect::plugins);
-    tools::cluster::local::find_with(server::local_brokers);
     shell::invocation::run(std::env::args_os().collect())
+}
+
+/// Passes the `krb5.conf` that Kafka's or ZooKeeper's variables name to the Kerberos library.
+fn apply_krb5_property(variables: &[(String, String)]) {
+    #[cfg(feature = "zookeeper")]
+    let of_zookeeper = [&["CLIENT_JVMFLAGS"][..], &::zookeeper::Sources::JAVA_VARIABLES].concat();
+    #[cfg(not(feature = "zookeeper"))]
+    let of_zookeeper: Vec<&str> = Vec::new();
+    process::apply_krb5_property(variables, &of_zookeeper);
 }

@@ -19,6 +19,7 @@ pub mod number;
 mod pattern;
 pub mod properties;
 pub mod re2j;
+pub mod text;
 pub mod text_file;
 
 pub use date_format::{DateFormat, DateFormatError, date_to_string};

@@ -3,7 +3,7 @@
 //! [`signals`] handles the signals that stop a program.
 //!
 //! The crate does not connect to a cluster, and defines no commands. Most commands are in the
-//! `tools` crate, and the table of all commands is in `cli`.
+//! crates of `commands`, and the table of all commands is in `cli`.
 
 #![forbid(unsafe_code)]
 
@@ -17,10 +17,11 @@ pub mod output;
 mod platform;
 pub mod signals;
 mod style;
+pub mod text_file;
 pub mod words;
 
 pub use interactive::{
     Progress, Screen, Unit, YES, aside, ask, ask_to_continue, complain, confirm, is_interactive,
-    shows_colors,
+    shows_colors, warn,
 };
 pub use style::Style;

@@ -8,16 +8,16 @@ use std::process::ExitCode;
 use anyhow::{Context, Result};
 use connect::api::ConfigMap;
 use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_worker_properties};
+use process::control::OVERRIDE;
+use process::{Control, Launch, Presence, Starter, WORKER_PROCESS_NAME, environment};
+use target::local;
+use target::profiles::{chosen, is_connection_key};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::StopSignal;
-use tools::cluster::local;
-use tools::profiles::{chosen, is_connection_key};
-use tools::system;
 
-use crate::process::control::OVERRIDE;
-use crate::process::{self, Control, Launch, Presence, Starter, WORKER_PROCESS_NAME};
+use super::log_filter::LogFilter;
 
 const DAEMON: OptionSpec = OptionSpec::flag(
     "daemon",
@@ -89,7 +89,7 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
     let Some((values, files)) = control.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let variables = system::variables();
+    let variables = environment::variables();
     let starter = Starter::recognize(&variables)?;
     if values.has(DAEMON.long) && starter.is_none() {
         return Launch::of_arguments("worker", std::env::args_os().collect(), log_name)?.run(out);
@@ -105,7 +105,7 @@ fn run(command: Command, call: &Call, out: &mut dyn Output) -> Result<ExitCode> 
         uses_local_defaults: command == Command::Start,
         plugins: super::plugins(),
         connectors: connectors.collect::<Result<_, _>>()?,
-        log_filter: process::install_log(&variables, out.objects().is_some())?,
+        log_filter: LogFilter::install(&variables, out.objects().is_some())?,
     };
     run_until_stopped(setup, files.first().map(Path::new), starter, &variables)
 }
@@ -122,7 +122,7 @@ pub(crate) fn run_with_properties(
         uses_local_defaults: true,
         plugins: super::plugins(),
         connectors: Vec::new(),
-        log_filter: process::install_log(variables, out.objects().is_some())?,
+        log_filter: LogFilter::install(variables, out.objects().is_some())?,
     };
     run_until_stopped(setup, None, None, variables)
 }
@@ -146,7 +146,7 @@ fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
     if let (Some(profile), Some(servers)) = (chosen::get(), properties.get("bootstrap.servers")) {
         profile.check_servers(servers, "the worker's file")?;
     }
-    let login = tools::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
+    let login = target::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
     for key in login.names().into_iter().filter(|key| is_connection_key(key)) {
         // As in Kafka, the clients of the tasks do not inherit the worker's settings.
         let prefixes = ["", "producer.", "consumer.", "admin."];
@@ -215,14 +215,14 @@ async fn run_worker(
         match &problem {
             Some(problem) => warn(problem),
             // The starter's next command may look for this worker, so publish the URL first.
-            None => presence.publish_started(&url, servers),
+            None => presence.publish_ready(local::service_statement(&url, servers)),
         }
         starter.release(&ready)?;
     }
     tokio::select! {
         biased;
         failed = &mut running => return Ok(failed?),
-        () = started => presence.publish_started(&url, servers),
+        () = started => presence.publish_ready(local::service_statement(&url, servers)),
     }
     Ok(running.await?)
 }

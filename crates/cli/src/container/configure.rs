@@ -7,14 +7,12 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
+use container::machine::RealMachine;
+use container::{COPY_SUFFIX, Plan, Server};
+use process::{Control, environment};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
-use tools::system;
-
-use crate::process::Control;
-use container::machine::RealMachine;
-use container::{COPY_SUFFIX, Plan, Server};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes the properties with which `klamm container run` would start a node, including \
@@ -28,7 +26,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((_, files)) = CONTROL.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let plan = Plan::new(system::variables(), &RealMachine)?;
+    let plan = Plan::new(environment::variables(), &RealMachine)?;
     if let (Server::Node(node), [path]) = (plan.server, &files[..]) {
         let mut text = String::new();
         for (key, value) in &node.properties {

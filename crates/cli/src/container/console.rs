@@ -3,17 +3,15 @@
 //! Invariant: secrets reach the console in private files or variables, never as arguments.
 
 use std::convert::Infallible;
-use std::fs;
 use std::net::TcpStream;
 use std::os::unix::process::CommandExt;
 use std::path::PathBuf;
 use std::process::Command;
-use std::{env, io};
+use std::{env, fs, io};
 
 use anyhow::{Context, Result};
-
-use crate::process::private_files;
 use container::ConsolePlan;
+use process::private_files;
 
 /// Has the `HOST:PORT` at which the health check reaches the console.
 const ADDRESS_FILE: &str = "address";

@@ -12,15 +12,15 @@ use std::thread;
 use anyhow::{Context, Result, ensure};
 use client::Admin;
 use cluster_file::{Connection, Definitions, Execution, Mode, RestApi};
+use commands_klamm::apply;
 use config::BrokerConfig;
 use container::CLUSTER_FILE_VARIABLE;
+use target::profiles::Service;
+use target::services::{self, Given};
 use terminal::words::printable;
-use tools::profiles::Service;
 use tracing::info;
 
 use super::retry;
-use crate::services::{self, Given};
-use crate::{apply, server};
 
 /// Reads the file before the node starts, so that a mistake in it ends the container.
 pub(super) fn read(path: &str) -> Result<Definitions> {
@@ -62,8 +62,8 @@ pub(super) fn start_creation(file: Definitions, config: BrokerConfig) {
 /// Creates the definitions of one `service`, or of the brokers. Fails if a later attempt may
 /// succeed, as when the other brokers are still starting.
 fn create(file: &Definitions, config: &BrokerConfig, service: Option<Service>) -> Result<()> {
-    let builder = server::own_cluster(config)?;
-    tools::cluster::run(async {
+    let builder = daemon::own_cluster(config)?;
+    process::runtime::run(async {
         let api_if_used = |wanted| service.filter(|service| *service == wanted).and_then(api);
         let connection = Connection {
             admin: Admin::new(&builder.connect().await?)?,

@@ -7,16 +7,14 @@ use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
 use container::machine::RealMachine;
+use process::{Control, RunningZooKeeper, environment, platform};
 use rustix::process::Pid;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
-use tools::system;
 
 use super::console;
-use crate::process::{Control, RunningZooKeeper};
-use crate::server;
-use crate::{platform, zookeeper};
+use crate::zookeeper;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Exits with 0 if the server or console of this container is ready, or if the \
@@ -30,7 +28,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if CONTROL.read_with_operands(call, out)?.is_none() {
         return Ok(ExitCode::SUCCESS);
     }
-    let ready_count = server::require_all_ready()?;
+    let ready_count = daemon::require_all_ready()?;
     let zookeepers = RunningZooKeeper::find()?;
     // Without a client's keys, the check cannot query a TLS port, so an open port has to suffice.
     let has_tls_port = |it: &RunningZooKeeper| it.client_port().is_some_and(|(_, is_tls)| is_tls);
@@ -56,5 +54,5 @@ fn is_console() -> bool {
 fn asks_for_server() -> bool {
     let arguments = platform::arguments(Pid::INIT).unwrap_or_default();
     let arguments = Vec::from_iter(arguments.iter().map(|it| it.to_string_lossy().into_owned()));
-    container::asks_for_server(&arguments, &system::variables(), &RealMachine)
+    container::asks_for_server(&arguments, &environment::variables(), &RealMachine)
 }

@@ -4,10 +4,13 @@ use std::process::ExitCode;
 
 use anyhow::Result;
 use config::BrokerConfig;
+use container::machine::RealMachine;
+use container::{NodePlan, Plan, Server};
+use daemon::StartArguments;
+use process::{Control, environment};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
-use tools::system;
 
 #[cfg(feature = "apply")]
 use super::definitions;
@@ -15,13 +18,9 @@ use super::discovery::Membership;
 use super::{console, init, topics};
 #[cfg(feature = "connect")]
 use crate::connect::worker;
-use crate::process::Control;
 #[cfg(feature = "schemas")]
 use crate::schemas::registry;
-use crate::server::{self, StartArguments};
 use crate::zookeeper;
-use container::machine::RealMachine;
-use container::{NodePlan, Plan, Server};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Starts a broker, a ZooKeeper server, a Connect worker, a schema registry or the web \
@@ -38,11 +37,11 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         return Ok(ExitCode::SUCCESS);
     }
     if rustix::process::getpid().is_init() {
-        return tools::cluster::run(init::supervise());
+        return process::runtime::run(init::supervise());
     }
-    let Plan { server, variables, warnings } = Plan::new(system::variables(), &RealMachine)?;
+    let Plan { server, variables, warnings } = Plan::new(environment::variables(), &RealMachine)?;
     for warning in warnings {
-        tools::cluster::warn(format_args!("{warning}"));
+        terminal::warn(format_args!("{warning}"));
     }
     match server {
         Server::Node(node) => run_node(&node, variables, out),
@@ -50,15 +49,15 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         #[cfg(feature = "connect")]
         Server::Worker(properties) => worker::run_with_properties(properties, &variables, out),
         #[cfg(not(feature = "connect"))]
-        Server::Worker(_) => Err(tools::omitted::error("a Connect worker", "connect")),
+        Server::Worker(_) => Err(process::omitted::error("a Connect worker", "connect")),
         #[cfg(feature = "schemas")]
         Server::Registry(properties) => registry::run_with_properties(properties, &variables, out),
         #[cfg(not(feature = "schemas"))]
-        Server::Registry(_) => Err(tools::omitted::error("a schema registry", "schemas")),
+        Server::Registry(_) => Err(process::omitted::error("a schema registry", "schemas")),
         #[cfg(feature = "console")]
         Server::Console(plan) => match console::exec(&plan, variables)? {},
         #[cfg(not(feature = "console"))]
-        Server::Console(_) => Err(tools::omitted::error("the console", "console")),
+        Server::Console(_) => Err(process::omitted::error("the console", "console")),
     }
 }
 
@@ -71,7 +70,7 @@ fn run_node(
     let file = node.cluster_file.as_deref().map(definitions::read).transpose()?;
     #[cfg(not(feature = "apply"))]
     if node.cluster_file.is_some() {
-        return Err(tools::omitted::error(container::CLUSTER_FILE_VARIABLE, "apply"));
+        return Err(process::omitted::error(container::CLUSTER_FILE_VARIABLE, "apply"));
     }
     let overrides = node.overrides.clone();
     let mut arguments = StartArguments { overrides, ..StartArguments::default() };
@@ -89,7 +88,7 @@ fn run_node(
             definitions::start_creation(file.clone(), config.clone());
         }
     };
-    server::run_node(&arguments, &variables, &on_ready, out)
+    daemon::run_node(&arguments, &variables, &on_ready, out)
 }
 
 fn complete_start(node: &NodePlan, membership: Option<&Membership>, config: &BrokerConfig) {

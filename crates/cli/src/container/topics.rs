@@ -10,7 +10,6 @@ use protocol::ErrorCode;
 use tracing::{error, info};
 
 use super::retry;
-use crate::server;
 
 pub(super) fn start_creation(mut topics: Vec<NewTopic>, config: BrokerConfig) {
     thread::spawn(move || {
@@ -21,8 +20,8 @@ pub(super) fn start_creation(mut topics: Vec<NewTopic>, config: BrokerConfig) {
 
 /// Leaves in `topics` those to retry, and fails if there are any.
 fn create(topics: &mut Vec<NewTopic>, config: &BrokerConfig) -> Result<()> {
-    let builder = server::own_cluster(config)?;
-    let outcomes = tools::cluster::run(async {
+    let builder = daemon::own_cluster(config)?;
+    let outcomes = process::runtime::run(async {
         Ok(Admin::new(&builder.connect().await?)?.create_topics(topics).await)
     })?;
     let mut result = Ok(());

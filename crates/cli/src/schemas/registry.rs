@@ -5,23 +5,23 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use client::Cluster;
+use daemon::log_levels;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use process::control::OVERRIDE;
+use process::{Control, Launch, Presence, REGISTRY_PROCESS_NAME, Starter, environment};
 use schema_registry::{Defaults, Environment, RegistryConfig, RegistryServer};
 use sd_notify::NotifyState;
 use security::ConfigMap;
 use security::java_options::JavaOptions;
+use target::local;
+use target::profiles::is_connection_key;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::StopSignal;
-use tools::cluster::local;
-use tools::profiles::is_connection_key;
-use tools::system;
 
 #[cfg(feature = "zookeeper")]
 use super::zookeeper::brokers_in_zookeeper;
-use crate::process::control::OVERRIDE;
-use crate::process::{self, Control, Launch, Presence, REGISTRY_PROCESS_NAME, Starter};
 
 pub(super) const SERVERS_KEY: &str = "kafkastore.bootstrap.servers";
 const ZOOKEEPER_KEY: &str = "kafkastore.connection.url";
@@ -86,15 +86,15 @@ fn run(
     let Some((values, file)) = control.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let variables = system::variables();
+    let variables = environment::variables();
     let starter = Starter::recognize(&variables)?;
     if values.has(DAEMON.long) && starter.is_none() {
         let arguments = std::env::args_os().collect();
         return Launch::of_arguments("registry", arguments, "schema-registry.log")?.run(out);
     }
-    let from_file = file.as_deref().map(tools::cluster::file).transpose()?;
+    let from_file = file.as_deref().map(target::cluster::file).transpose()?;
     let mut properties = ConfigMap::from_iter(from_file.unwrap_or_default());
-    let login = tools::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
+    let login = target::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
     for key in login.names().into_iter().filter(|key| is_connection_key(key)) {
         properties.set(format!("kafkastore.{key}"), login.get(key).unwrap_or_default());
     }
@@ -119,7 +119,7 @@ fn run_until_stopped(
     variables: &[(String, String)],
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    process::install_log(variables, out.objects().is_some())?;
+    log_levels::install(variables, out.objects().is_some())?;
     let mut presence = Presence::begin(REGISTRY_PROCESS_NAME, None, variables);
     providers::resolve(&mut properties, variables)?;
     properties.retain(|key, _| !providers::is_of_provider(key));
@@ -128,7 +128,7 @@ fn run_until_stopped(
     for key in config.unknown_keys() {
         tracing::warn!("the configuration {key} has no effect");
     }
-    let lookup = |name: &str| system::variable(variables, name).map(str::to_owned);
+    let lookup = |name: &str| environment::variable(variables, name).map(str::to_owned);
     let java_options = JavaOptions::of_variables(&JAVA_VARIABLES, lookup);
     let runtime = tokio::runtime::Runtime::new().context("start runtime")?;
     let stopped = runtime.block_on(serve(&config, java_options, starter, &mut presence));
@@ -148,7 +148,7 @@ async fn serve(
     let servers = properties.get("bootstrap.servers").unwrap_or_default();
     let cluster = Cluster::builder(servers).properties(properties).build()?;
     cluster.on_unreachable(|address, error| tracing::warn!("connect to {address}: {error}"));
-    cluster.on_wrong_advertised_address(|warning| tools::cluster::warn(format_args!("{warning}")));
+    cluster.on_wrong_advertised_address(|warning| terminal::warn(format_args!("{warning}")));
     let transport = Arc::new(TcpTransport::new(TcpOptions::default()));
     let environment = Environment { transport, cluster, java_options, uses_threads: true };
     let server = match signals.unless_caught(RegistryServer::start(config, environment)).await {
@@ -158,7 +158,7 @@ async fn serve(
     let ready = format!("the schema registry is listening at {}", server.url());
     // Scripts wait for the words of Confluent's registry.
     tracing::info!("Server started, listening for requests... {ready}");
-    presence.publish_started(server.url(), servers);
+    presence.publish_ready(local::service_statement(server.url(), servers));
     process::notify_systemd(&[NotifyState::Ready, NotifyState::Status(&ready)]);
     starter.map(|starter| starter.release(&ready)).transpose()?;
     let Err(signal) =
@@ -183,5 +183,5 @@ fn find_brokers(properties: &mut ConfigMap) -> Result<()> {
 
 #[cfg(not(feature = "zookeeper"))]
 fn brokers_in_zookeeper(_url: &str, _protocol: &str) -> Result<String> {
-    Err(tools::omitted::error(&format!("{ZOOKEEPER_KEY} without {SERVERS_KEY}"), "zookeeper"))
+    Err(process::omitted::error(&format!("{ZOOKEEPER_KEY} without {SERVERS_KEY}"), "zookeeper"))
 }

@@ -8,13 +8,13 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, bail};
 use config::nearest;
+use process::failure::message;
 use terminal::arguments::UsageError;
 use terminal::call::Call;
 use terminal::output::{Format, Output};
 use terminal::words::wrap;
 use terminal::{Screen, Style};
 
-use crate::failure::message;
 use crate::shell::commands::{self, Command, PROGRAM, file_name, find, find_linked};
 use crate::shell::headings::HEADINGS;
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};

@@ -8,6 +8,7 @@ use std::process::ExitCode;
 use std::{env, fs};
 
 use anyhow::{Context, Result, bail, ensure};
+use process::Control;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::json_line::Object;
@@ -16,7 +17,6 @@ use terminal::output::Output;
 use super::commands::{self, APACHE_ZOOKEEPER_SHELL};
 use super::other_tools::ZOOKEEPER_TOOLS;
 use super::run_class;
-use crate::process::Control;
 
 const TARGET: OptionSpec = OptionSpec::optional(
     "target",

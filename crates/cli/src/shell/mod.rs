@@ -1,6 +1,5 @@
-//! The program as its users type it: the table of commands, their help and their completions.
-//!
-//! Not the job of this module: what a command does (`tools`, `node_tools`, `server`).
+//! The table of commands, and everything that is derived from it: the dispatch, the help, the
+//! completions, the manual and the links with the names of Kafka's tools.
 
 mod commands;
 mod completions;

@@ -11,10 +11,11 @@ use std::path::Path;
 use anyhow::{Context, Result, bail, ensure};
 use client::Cluster;
 use inspection::SILENCE;
+use process::runtime;
+use target::cluster::{self, stand_in};
+use target::profiles::{PROFILE, Profile, SERVERS, Service, Store, chosen, is_connection_key};
 use terminal::arguments::{Grammar, OptionSpec};
 use terminal::call::Call;
-use tools::cluster::{self, stand_in};
-use tools::profiles::{PROFILE, Profile, SERVERS, Service, Store, chosen, is_connection_key};
 
 const ADDRESS: &str = OptionSpec::BOOTSTRAP_SERVER.long;
 const CLIENT_FILE: &str = OptionSpec::COMMAND_CONFIG.long;
@@ -124,7 +125,7 @@ fn add_address_of_file(grammar: Grammar, arguments: &mut Vec<String>) {
 
 /// A cluster that does not respond is left to the command, which waits and explains as always.
 fn check_cluster(profile: &Profile) -> Result<()> {
-    cluster::run(async {
+    runtime::run(async {
         let properties = profile.client_properties();
         let connecting = Cluster::connect_to(profile.servers(), &properties);
         match tokio::time::timeout(2 * SILENCE, connecting).await {

@@ -4,8 +4,8 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use anyhow::{Context, Result};
+use process::environment;
 use terminal::arguments::{OptionSpec, Values};
-use tools::system;
 use zookeeper::{Config, Sources, default_files};
 
 pub(super) const OVERRIDE: OptionSpec =
@@ -28,7 +28,7 @@ impl Configuration {
             overrides.push((key.to_owned(), value.to_owned()));
         }
         let file = file.map(PathBuf::from).or_else(default_file);
-        Ok(Self { file, overrides, variables: system::variables() })
+        Ok(Self { file, overrides, variables: environment::variables() })
     }
 
     /// The configuration, and warnings about it.

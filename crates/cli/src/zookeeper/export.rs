@@ -5,6 +5,7 @@ use std::path::absolute;
 use std::process::ExitCode;
 
 use anyhow::{Context, Result};
+use process::Control;
 use storage::disk::RealDisk;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
@@ -13,7 +14,6 @@ use terminal::output::Output;
 use zookeeper::Exported;
 
 use super::configuration::{Configuration, OVERRIDE};
-use crate::process::Control;
 
 pub(crate) const CONTROL: Control = Control {
     about: "Writes this server's znodes and sessions to DIR/version-2, on which Apache ZooKeeper \
@@ -31,7 +31,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let target = absolute(&operands[0]).context("resolve DIR")?;
     let disk = RealDisk::new(NonZeroUsize::MIN.saturating_add(7));
     let Exported { snapshot, zxid, znode_count, session_count } =
-        tools::cluster::run(async { Ok(zookeeper::export(&disk, &config, &target).await?) })?;
+        process::runtime::run(async { Ok(zookeeper::export(&disk, &config, &target).await?) })?;
     let row = Object::new().with("file", snapshot.display().to_string());
     let row = row.with("zxid", zxid.to_string()).with("znodes", znode_count as u64);
     let content = format!("{znode_count} znodes and {session_count} sessions");

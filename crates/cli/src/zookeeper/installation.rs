@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
-use tools::system;
+use process::environment;
 
 use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, default_file};
 
@@ -26,7 +26,7 @@ pub(super) fn configuration(directory: Option<&str>, file: Option<&str>) -> Resu
     let named = directory.map(PathBuf::from).or_else(|| env::var_os("ZOOCFGDIR").map(Into::into));
     let mut installed = ["conf", "etc/zookeeper"].into_iter().map(|path| home().join(path));
     let found = named.or_else(|| installed.find(|path| path.is_dir()));
-    let variables = found.as_deref().map_or_else(|| Ok(system::variables()), run_scripts)?;
+    let variables = found.as_deref().map_or_else(|| Ok(environment::variables()), run_scripts)?;
     let mut configuration = Configuration { file: None, overrides: Vec::new(), variables };
     let in_directory = |name: &str| found.clone().unwrap_or_default().join(name);
     configuration.file = match file.or(configuration.variable("ZOOCFG")) {
@@ -47,7 +47,7 @@ fn run_scripts(directory: &Path) -> Result<Vec<(String, String)>> {
     let scripts = ENVIRONMENT_SCRIPTS.map(|name| directory.join(name));
     let scripts = Vec::from_iter(scripts.into_iter().filter(|script| script.exists()));
     if scripts.is_empty() {
-        return Ok(system::variables());
+        return Ok(environment::variables());
     }
     let program = r#"set -a
         for file; do "$BASH" -n "$file" || exit; . "$file" >&2; done

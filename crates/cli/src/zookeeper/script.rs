@@ -11,6 +11,7 @@ use std::{env, fs};
 use anyhow::{Context, Result, bail};
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use process::{Control, Launch, RunningZooKeeper, Starter, ZOOKEEPER_PROCESS_NAME, platform};
 use rustix::process::Pid;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
@@ -20,8 +21,6 @@ use terminal::words::quote;
 use super::configuration::Configuration;
 use super::status::ClientPort;
 use super::{installation, start};
-use crate::platform;
-use crate::process::{Control, Launch, RunningZooKeeper, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const CONFIG: OptionSpec = OptionSpec::optional(
     "config",
@@ -60,7 +59,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         "start" => return script.start(out),
         "start-foreground" => {
             // Again, with the variables of `zookeeper-env.sh` and `java.env`.
-            crate::process::apply_krb5_property(&script.configuration.variables);
+            crate::apply_krb5_property(&script.configuration.variables);
             return start::run_server(&script.configuration, starter, out);
         }
         "restart" => return script.stop(out).and_then(|()| script.start(out)),

@@ -13,7 +13,10 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result};
+use daemon::log_levels;
+use net::clock;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use process::{Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME, environment};
 use protocol::time::Now;
 use storage::disk::RealDisk;
 use terminal::arguments::OptionSpec;
@@ -22,12 +25,10 @@ use terminal::output::Output;
 use terminal::signals::StopSignal;
 use tokio::runtime::Builder;
 use tokio::sync::oneshot;
-use tools::system;
 use tracing::{info, warn};
 use zookeeper::{Config, Environment, ZooKeeper};
 
 use super::configuration::{Configuration, ENVIRONMENT_SCRIPTS, OVERRIDE, default_file};
-use crate::process::{self, Control, Launch, Presence, Starter, ZOOKEEPER_PROCESS_NAME};
 
 const DAEMON: OptionSpec =
     OptionSpec::flag("daemon", "Run in the background. The log is in $LOG_DIR, or else in ./logs.");
@@ -50,7 +51,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, files)) = CONTROL.read_with_operands(call, out)? else {
         return Ok(ExitCode::SUCCESS);
     };
-    let starter = Starter::recognize(&system::variables())?;
+    let starter = Starter::recognize(&environment::variables())?;
     if values.has(DAEMON.long) && starter.is_none() {
         let arguments = std::env::args_os().collect();
         return Launch::of_arguments("server", arguments, "zookeeper.out")?.run(out);
@@ -80,7 +81,7 @@ pub(super) fn run_server(
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
-    process::install_log(&configuration.variables, out.objects().is_some())?;
+    log_levels::install(&configuration.variables, out.objects().is_some())?;
     let (mut config, warnings) = configuration.load()?;
     for warning in warnings {
         match starter {
@@ -95,7 +96,7 @@ pub(super) fn run_server(
     let mut presence = Presence::begin(
         ZOOKEEPER_PROCESS_NAME,
         configuration.file.as_deref(),
-        &system::variables(),
+        &environment::variables(),
     );
     let runtime = Builder::new_current_thread().enable_all().build().context("start runtime")?;
     let mut builder = Builder::new_multi_thread();
@@ -109,7 +110,7 @@ pub(super) fn run_server(
         disk: Arc::new(RealDisk::new(NonZeroUsize::MIN.saturating_add(reserved / 4))),
         clock: Box::new(move || Now {
             monotonic_ms: started_at.elapsed().as_millis() as u64,
-            wall_ms: system::wall_ms(),
+            wall_ms: clock::wall_ms(),
         }),
         seed: RandomState::new().hash_one(()),
         password_secret: security::Secret::new(net::nonce()),

@@ -8,6 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, Result, ensure};
 use net::transport::tcp::{TcpOptions, TcpTransport};
 use net::transport::{Address, Transport};
+use process::{Control, RunningZooKeeper};
 use protocol::Collect;
 use security::java_options::JavaOptions;
 use terminal::arguments::OptionSpec;
@@ -19,7 +20,6 @@ use tokio::time::timeout;
 use zookeeper::Config;
 
 use super::configuration::Configuration;
-use crate::process::{Control, RunningZooKeeper};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shows the ZooKeeper server that FILE describes, or else those that this user runs on \
@@ -94,7 +94,7 @@ impl ClientPort {
     /// The fields of `srvr`, which include `Mode`.
     pub(super) fn query(&self, configuration: &Configuration) -> Result<BTreeMap<String, String>> {
         let response =
-            tools::cluster::run(async { Ok(timeout(TIMEOUT, self.send(configuration)).await) })?;
+            process::runtime::run(async { Ok(timeout(TIMEOUT, self.send(configuration)).await) })?;
         let response = response.ok().context("no response in time")??;
         let fields = response.lines().filter_map(|line| line.split_once(": "));
         let fields = fields.map(|it| (it.0.to_owned(), it.1.to_owned())).collect_map();

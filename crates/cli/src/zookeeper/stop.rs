@@ -3,12 +3,11 @@
 use std::process::ExitCode;
 
 use anyhow::{Result, ensure};
+use process::{Control, RunningZooKeeper};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
-
-use crate::process::{Control, RunningZooKeeper};
 
 pub(crate) const CONTROL: Control = Control {
     about: "Shuts down the ZooKeeper servers that this user runs on this machine, or only the one \

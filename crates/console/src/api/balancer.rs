@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::Json;
 use balance::{Move, Topic};
+use balancer::{Limits, Order, OrderKey, Survey, Task};
 use inspection::administration::Administration;
-use inspection::balancer::{Limits, Order, OrderKey, Survey, Task};
 use serde_json::{Value, json};
 
 use crate::error::{ApiError, Result};

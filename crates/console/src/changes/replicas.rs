@@ -4,10 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::sink;
 use std::num::{NonZeroU32, NonZeroUsize};
 
+use balancer::reassignment::{drain, factor, replicas, throttles};
 use client::TopicPartition;
 use inspection::administration::Administration;
 use inspection::listed_offsets::some_names;
-use inspection::reassignment::{drain, factor, replicas, throttles};
 use protocol::Collect;
 use serde::Deserialize;
 use serde_json::json;

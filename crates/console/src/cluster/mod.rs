@@ -18,11 +18,11 @@ use std::fmt::Display;
 use std::sync::Arc;
 use std::time::Duration;
 
+use balancer::SharedStore;
 use client::admin::AclOperation;
 use client::probe::Probe;
 use client::{Address, Admin, Cluster};
 use inspection::SILENCE;
-use inspection::balancer::SharedStore;
 use protocol::generated::{DescribeClusterRequest, MetadataRequest};
 use serde::Serialize;
 use tokio::time::sleep;

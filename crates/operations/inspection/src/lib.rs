@@ -1,10 +1,8 @@
-//! Collects the state of a cluster as plain data, and plans changes such as partition reassignments
-//! and offset resets. The command-line tools and the web console share this crate. It sends only
+//! Collects the state of a cluster as plain data, and plans changes such as offset resets.
+//! The command-line tools and the web console share this crate. It sends only
 //! standard Kafka requests through `klamm-client`, so it also works with Apache Kafka.
 //!
-//! Start with the `state` module, which collects the cluster's state. [`reassignment`] and
-//! [`offset_reset`] plan the changes, and [`balancer`] carries out the plans of the `balance`
-//! crate.
+//! Start with the `state` module, which collects the cluster's state.
 //!
 //! Invariant: the crate prints nothing. Informational notes go to a writer that the caller
 //! supplies, and warnings go to a [`Warn`] callback.
@@ -12,7 +10,6 @@
 #![forbid(unsafe_code)]
 
 pub mod administration;
-pub mod balancer;
 pub mod connector_resources;
 pub mod connector_secrets;
 pub mod coordinator_log;
@@ -21,7 +18,6 @@ pub mod groups;
 pub mod listed_offsets;
 pub mod offset_reset;
 pub mod quorum;
-pub mod reassignment;
 mod state;
 pub mod topic_owner;
 pub mod topic_settings;

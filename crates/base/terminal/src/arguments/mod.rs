@@ -12,7 +12,10 @@ pub mod jopt;
 mod usage;
 
 use std::fmt;
+use std::process::ExitCode;
 use std::str::FromStr;
+
+use crate::output::Output;
 
 pub use control::Control;
 pub use grammar::{Grammar, with_common};
@@ -282,3 +285,15 @@ impl fmt::Display for UsageError {
 }
 
 impl std::error::Error for UsageError {}
+
+/// Ends a command that was given `--version`.
+pub fn print_version(out: &mut dyn Output) -> anyhow::Result<ExitCode> {
+    writeln!(out, "{KAFKA_VERSION}")?;
+    Ok(ExitCode::SUCCESS)
+}
+
+/// Ends a command that was given `--help`.
+pub fn print_help(text: &str, out: &mut dyn Output) -> anyhow::Result<ExitCode> {
+    write!(out, "{text}")?;
+    Ok(ExitCode::SUCCESS)
+}

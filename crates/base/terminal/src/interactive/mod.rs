@@ -34,6 +34,11 @@ pub fn complain(text: &str, part: &str, style: Style) {
     };
 }
 
+/// Logs a warning to standard error, as Kafka's tools do.
+pub fn warn(message: std::fmt::Arguments<'_>) {
+    complain(&format!("WARN {message}"), "WARN", Style::Warning);
+}
+
 /// The number of characters in a line of a terminal; the largest number if it is not known.
 fn width(stream: &impl AsFd) -> usize {
     let size = tcgetwinsize(stream);

@@ -9,11 +9,11 @@
 //!   outlived it.
 //! - Only the wait for the brokers of a replicated cluster is unlimited.
 
-use container::discovery::{Start, TIMEOUT_VARIABLE};
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use tools::java_text::comma_list;
+use container::discovery::{Start, TIMEOUT_VARIABLE};
+use java::text::comma_list;
 
 /// The time in which brokers that start together find each other. One of them may have data.
 const SETTLE_TIME: Duration = Duration::from_secs(2);

@@ -7,16 +7,17 @@ use std::time::Duration;
 
 use anyhow::Result;
 use config::HostPort;
+use container::machine::{Machine, RealMachine};
 use net::transport::Transport;
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use process::runtime;
 use protocol::Collect;
 use quorum::{Backup, METADATA_DIRECTORY};
 use storage::checkpoint::MetaPropertiesVersion;
 use storage::directories::read_meta_properties;
-use tools::system;
+use storage::disk;
 
 use super::Discovery;
-use container::machine::{Machine, RealMachine};
 
 #[derive(Default)]
 pub(super) struct Volume {
@@ -28,8 +29,8 @@ pub(super) struct Volume {
 
 /// None for data that the node has to report or to repair itself.
 pub(super) fn read_volume(directory: &Path) -> Result<Option<Volume>> {
-    let disk = system::disk();
-    system::block_on(async {
+    let disk = disk::for_command();
+    runtime::block_on(async {
         let Some(meta) = read_meta_properties(&*disk, directory).await.ok()? else {
             // Under the id of a running cluster, that log would be a second quorum.
             let has_log = RealMachine.may_exist(&directory.join(METADATA_DIRECTORY));

@@ -10,7 +10,6 @@ mod local;
 mod session;
 mod znodes;
 
-use container::discovery::Discovery;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::mpsc::{self, Sender};
@@ -20,11 +19,12 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use client::Admin;
 use config::BrokerConfig;
+use container::discovery::Discovery;
 use context::clock::Clock;
 use context::random::Random;
+use daemon::StartArguments;
 use tokio::time::{sleep, timeout};
 
-use crate::server::{self, StartArguments};
 use decision::Member;
 use session::{Event, Session};
 use znodes::Registration;
@@ -128,8 +128,8 @@ impl Drop for Membership {
 
 /// Reports whether this node is the active controller, until a request fails.
 fn follow_leader(config: &BrokerConfig, events: &Sender<Event>) -> Result<()> {
-    let builder = server::own_cluster(config)?;
-    tools::cluster::run(async {
+    let builder = daemon::own_cluster(config)?;
+    process::runtime::run(async {
         let cluster = timeout(LEADER_TIMEOUT, builder.connect()).await??;
         let admin = Admin::new(&cluster)?;
         loop {

@@ -83,7 +83,7 @@ impl Session {
                     | Decision::StartIfZooKeeperIsDown(start, reason),
                     view,
                 ) => {
-                    tools::cluster::warn(format_args!(
+                    terminal::warn(format_args!(
                         "starting a new cluster, and no longer waiting for {reason}"
                     ));
                     return Ok(self.begin(&start, view.ok()));
@@ -93,7 +93,7 @@ impl Session {
                 (Decision::Wait(reason), Err(error)) => format!("{reason} ({error:#})"),
             };
             if reason != reported && began.elapsed() >= REPORT_DELAY {
-                tools::cluster::warn(format_args!("waiting for {reason}"));
+                terminal::warn(format_args!("waiting for {reason}"));
                 reported = reason;
             }
             std::thread::sleep(INTERVAL);

@@ -1,7 +1,6 @@
 //! The rows of the short commands and of the commands for profiles, which Kafka does not have.
 
-use tools::profiles::commands as profiles;
-use tools::short;
+use commands_klamm::{profiles, short};
 
 use super::Command;
 

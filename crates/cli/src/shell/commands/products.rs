@@ -1,5 +1,13 @@
 //! The rows of the commands that a build can omit.
 
+use commands_kafka::schemas::Format;
+use commands_kafka::{console_consumer, console_producer};
+#[cfg(feature = "apply")]
+use commands_klamm::apply;
+#[cfg(feature = "connect")]
+use commands_klamm::connectors;
+#[cfg(feature = "schemas")]
+use commands_klamm::schemas::{administration, evolution, reading, transfer};
 #[cfg(not(all(
     feature = "apply",
     feature = "connect",
@@ -8,19 +16,14 @@
     feature = "zookeeper"
 )))]
 use terminal::arguments::Grammar;
-use tools::commands::{console_consumer, console_producer};
-use tools::schemas::Format;
 
 use super::{Command, ZOOKEEPER_SHELL};
-#[cfg(feature = "apply")]
-use crate::apply;
 #[cfg(feature = "connect")]
-use crate::connect::{connectors, worker};
+use crate::connect::worker;
 #[cfg(feature = "console")]
 use crate::console;
 #[cfg(feature = "schemas")]
-use crate::schemas::{administration, evolution, reading, registry, transfer};
-use crate::server;
+use crate::schemas::registry;
 #[cfg(feature = "zookeeper")]
 use crate::{container, zookeeper};
 
@@ -50,7 +53,7 @@ macro_rules! optional {
             #[cfg(not(feature = $feature))]
             grammar: Grammar::of_options(concat!("This build omits `", $feature, "`."), &[]),
             #[cfg(not(feature = $feature))]
-            run: |call, _| Err(tools::omitted::error(&call.program, $feature)),
+            run: |call, _| Err(process::omitted::error(&call.program, $feature)),
         }
     };
 }
@@ -93,8 +96,8 @@ pub(super) const COMMANDS: &[Command] = &[
         words: &["connect", "stop"],
         tool: "connect-stop",
         about: "Stop the Connect workers on this machine.",
-        grammar: server::stop_workers::CONTROL.grammar(),
-        run: server::stop_workers::run,
+        grammar: crate::stop_workers::CONTROL.grammar(),
+        run: crate::stop_workers::run,
     },
     optional! {
         feature: "connect",
@@ -205,8 +208,8 @@ pub(super) const COMMANDS: &[Command] = &[
         words: &["schema-registry", "stop"],
         tool: "schema-registry-stop",
         about: "Stop the schema registries on this machine.",
-        grammar: server::stop_workers::REGISTRIES.grammar(),
-        run: server::stop_workers::stop_registries,
+        grammar: crate::stop_workers::REGISTRIES.grammar(),
+        run: crate::stop_workers::stop_registries,
     },
     optional! {
         feature: "schemas",

@@ -1,11 +1,10 @@
 //! Candidates for the word at the cursor.
 
 use config::{ConfigKey, client_metrics_keys, group_keys, topic_keys};
-use tools::profiles::Store;
+use target::profiles::Store;
 
 use super::cluster_names::{self, Noun};
 use super::position::Position;
-use crate::server;
 use crate::shell::commands;
 
 /// The candidates that a shell offers.
@@ -90,8 +89,8 @@ impl Candidates {
         let entity_type = position.last_value("entity-type");
         let plain = |words: Vec<String>| words.into_iter().map(|it| (it, String::new())).collect();
         let words = match kind {
-            _ if option == "bootstrap-server" => server::addresses(false),
-            _ if option == "bootstrap-controller" => server::addresses(true),
+            _ if option == "bootstrap-server" => process::addresses::addresses(false),
+            _ if option == "bootstrap-controller" => process::addresses::addresses(true),
             "FILE" | "FILE..." | "CONFIG" | "COMMAND_CONFIG" | "SNAPSHOT" => return Self::Files,
             "DIRECTORY" => return Self::Directories,
             "COMMAND" => next_words(&position.operands),

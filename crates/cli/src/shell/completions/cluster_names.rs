@@ -7,14 +7,15 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::{Admin, Cluster};
+use commands_klamm::short_options;
+use process::runtime;
 use rest::{Method, RestRequest};
+use target::profiles::{Service, Store};
+use target::services::{self, Given};
+use target::{Target, cluster};
 use terminal::arguments::jopt;
-use tools::profiles::{Service, Store};
-use tools::short::Target;
-use tools::{cluster, short_options};
 
 use super::position::Position;
-use crate::services::{self, Given};
 
 /// The longest time to wait for names.
 const TIMEOUT: Duration = Duration::from_secs(1);
@@ -39,9 +40,9 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
     // A thread that takes too long is left behind: it ends with the program.
     thread::spawn(move || {
         let asked = match noun {
-            Noun::Topic | Noun::Group => cluster::run(ask_brokers(noun, &position)),
-            Noun::Subject => cluster::run(ask_service(Service::Registry, &position)),
-            Noun::Connector => cluster::run(ask_service(Service::Connect, &position)),
+            Noun::Topic | Noun::Group => runtime::run(ask_brokers(noun, &position)),
+            Noun::Subject => runtime::run(ask_service(Service::Registry, &position)),
+            Noun::Connector => runtime::run(ask_service(Service::Connect, &position)),
         };
         sender.send(asked.unwrap_or_default())
     });
@@ -78,7 +79,7 @@ async fn ask_service(service: Service, position: &Position) -> Result<Vec<String
     if let Some(name) = position.last_value("profile") {
         let mut profile = Store::read()?.get(name)?;
         profile.resolve()?;
-        tools::profiles::chosen::set(profile);
+        target::profiles::chosen::set(profile);
     }
     let (default_url, path) = match service {
         Service::Registry => ("127.0.0.1:8081", "/subjects"),

@@ -1,9 +1,9 @@
 //! The position of the cursor among the arguments of a tool: what was given before it, and what may
 //! come next.
 
+use target::profiles::PROFILE;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{Grammar, OptionSpec, with_common};
-use tools::profiles::PROFILE;
 
 use crate::shell::profile_option::Connects;
 

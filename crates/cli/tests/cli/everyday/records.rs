@@ -9,7 +9,7 @@ fn the_last_records_are_the_newest_of_all_partitions() {
     let machine = Machine::start("short-last", "");
     machine.out("topics create orders -p 3");
     assert_eq!(machine.out("consume orders --all"), "");
-    let now = tools::system::wall_ms();
+    let now = net::clock::wall_ms();
     // The first five records are two hours old.
     let lines = (0..10_i64).map(|number| {
         let timestamp = now - 100 + number - if number < 5 { 7_200_000 } else { 0 };

@@ -23,6 +23,7 @@ pub mod simulated;
 
 use std::fmt::Debug;
 use std::fs;
+use std::num::NonZeroUsize;
 use std::path::{Path, PathBuf};
 use std::pin::Pin;
 use std::sync::Arc;
@@ -278,4 +279,10 @@ pub fn with_suffix(path: &Path, suffix: &str) -> PathBuf {
     let mut name = path.as_os_str().to_owned();
     name.push(suffix);
     PathBuf::from(name)
+}
+
+/// The file system, for a command that has few files open at a time.
+pub fn for_command() -> Arc<dyn Disk> {
+    const DESCRIPTORS_MAX: NonZeroUsize = NonZeroUsize::new(16).expect("16 is not 0");
+    Arc::new(RealDisk::new(DESCRIPTORS_MAX))
 }

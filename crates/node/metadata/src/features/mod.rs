@@ -189,6 +189,26 @@ pub fn broker_ranges() -> Vec<(&'static str, i16, i16)> {
     [supported_ranges(), own.to_vec()].concat()
 }
 
+/// A name that belongs to no release. The message is that of Kafka's tools.
+#[derive(Debug, thiserror::Error)]
+#[error("Unknown metadata.version '{name}'. Supported metadata.version are: {supported}")]
+pub struct UnknownRelease {
+    name: String,
+    supported: String,
+}
+
+/// The release of this name: `4.3-IV0`, `4.3`, or a patch of it such as `4.3.1`.
+pub fn release(name: &str) -> Result<MetadataVersion, UnknownRelease> {
+    let second = name.match_indices('.').nth(1);
+    let two_numbers = second.map_or(name, |(index, _)| &name[..index]);
+    MetadataVersion::from_name(two_numbers).ok_or_else(|| {
+        let levels = MetadataVersion::MIN.level()..=MetadataVersion::LATEST.level();
+        let names = levels.filter_map(MetadataVersion::from_level);
+        let names: Vec<_> = names.map(MetadataVersion::name).collect();
+        UnknownRelease { name: name.to_owned(), supported: names.join(", ") }
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

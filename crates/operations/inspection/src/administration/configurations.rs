@@ -27,7 +27,7 @@ impl Administration {
     ///
     /// # Errors
     /// When the cluster rejects the request for a topic that still exists.
-    pub(crate) async fn topics_configured(
+    pub async fn topics_configured(
         &self,
         is_wanted: impl Fn(&[ConfigEntry]) -> bool,
     ) -> Result<Vec<String>> {

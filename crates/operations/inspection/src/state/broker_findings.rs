@@ -25,14 +25,14 @@ const BALANCER_KEY: &str = "klamm.balancer.mode";
 const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 
 /// The report of a broker about itself.
-pub(crate) struct Description {
-    pub(crate) findings: Vec<Finding>,
-    pub(crate) has_schema_registry: bool,
-    pub(crate) has_balancer: bool,
-    pub(crate) tier_usage: Option<TierUsage>,
+pub struct Description {
+    pub findings: Vec<Finding>,
+    pub has_schema_registry: bool,
+    pub has_balancer: bool,
+    pub tier_usage: Option<TierUsage>,
 }
 
-pub(crate) async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
+pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
     let resource = DescribeConfigsResource {
         resource_type: BROKER,
         resource_name: id.to_string().into(),

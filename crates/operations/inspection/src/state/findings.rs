@@ -6,7 +6,7 @@
 //! - A check that could not run is reported, never passed in silence.
 
 /// Returns true if a disk has too little space for a broker to write.
-pub(crate) fn is_full(usable_bytes: u64, total_bytes: u64) -> bool {
+pub fn is_full(usable_bytes: u64, total_bytes: u64) -> bool {
     usable_bytes < FULL_BYTES.min(total_bytes / 100)
 }
 

@@ -4,7 +4,7 @@
 //! - Brokers are queried concurrently, so any number of silent brokers costs one timeout per step.
 //! - The number of requests grows with the brokers, not with the topics or partitions.
 
-pub(crate) mod broker_findings;
+pub mod broker_findings;
 pub mod findings;
 mod log_dirs;
 mod single_replicas;

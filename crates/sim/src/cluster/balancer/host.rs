@@ -5,17 +5,6 @@
 //!
 //! Invariant: once its broker has ended, nothing of a balancer reaches the network.
 
-use super::Counters;
-use crate::clients::{ClientParts, PORT};
-use crate::cluster::layout::address;
-use crate::cluster::machines::{LiveTransport, Process};
-use crate::random::{between, happens};
-use broker::node_context::NodeContext;
-use client::Admin;
-use context::random::Random;
-use inspection::administration::Administration;
-use inspection::balancer::automatic::{self, Host, Settings, Status, TICK, View};
-use inspection::balancer::{Event, Step, TOPIC};
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
 use std::net::{IpAddr, Ipv4Addr};
@@ -25,9 +14,22 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::task::ready;
 use std::time::Duration;
+
+use balancer::automatic::{self, Host, Settings, Status, TICK, View};
+use balancer::{Event, Step, TOPIC};
+use broker::node_context::NodeContext;
+use client::Admin;
+use context::random::Random;
+use inspection::administration::Administration;
 use tokio::sync::mpsc;
 use tokio::task::spawn_local;
 use tokio::time::{Instant, sleep};
+
+use super::Counters;
+use crate::clients::{ClientParts, PORT};
+use crate::cluster::layout::address;
+use crate::cluster::machines::{LiveTransport, Process};
+use crate::random::{between, happens};
 
 /// Most pauses outlast the executor's session of 6 s, so that a second executor takes over.
 const PAUSE_MS_MAX: u64 = 20_000;

@@ -8,6 +8,21 @@
 
 mod host;
 
+use std::collections::BTreeMap;
+use std::fmt;
+use std::ops::AddAssign;
+use std::path::Path;
+use std::rc::Rc;
+use std::time::Duration;
+
+use balancer::Limits;
+use balancer::automatic::{Mode, Settings};
+use context::random::Random;
+use protocol::topic::METADATA_TOPIC;
+use tokio::sync::mpsc;
+use tokio::task::{LocalSet, spawn_local};
+use tokio::time::{Instant, sleep};
+
 use super::faults::Faults;
 use super::layout::Layout;
 use super::{Cluster, FAULTS_MAX, NO_COMPACTION, QUIET, recovery, run_with_layout};
@@ -17,20 +32,8 @@ use crate::clients::auditor::{Auditor, logged_commits};
 use crate::files::{self, logs};
 use crate::random::{self, between};
 use crate::simulation::Outcome;
-use context::random::Random;
+
 use host::Balancers;
-use inspection::balancer::Limits;
-use inspection::balancer::automatic::{Mode, Settings};
-use protocol::topic::METADATA_TOPIC;
-use std::collections::BTreeMap;
-use std::fmt;
-use std::ops::AddAssign;
-use std::path::Path;
-use std::rc::Rc;
-use std::time::Duration;
-use tokio::sync::mpsc;
-use tokio::task::{LocalSet, spawn_local};
-use tokio::time::{Instant, sleep};
 
 /// Many of the ordinary faults outlast this threshold, so that brokers return during their healing.
 const FAILURE_THRESHOLD: Duration = Duration::from_secs(3);

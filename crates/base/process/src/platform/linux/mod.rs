@@ -1,0 +1,11 @@
+//! Linux: `/proc`, cgroups, pidfds and files without a name.
+
+mod occupants;
+mod process;
+mod resources;
+
+pub use occupants::{listener, listens, lock_holder};
+pub use process::{
+    Process, arguments, candidates, has_name, own_begin_ticks, program_name, publish,
+};
+pub use resources::{create_nameless, memory_bytes};

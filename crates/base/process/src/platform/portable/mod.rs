@@ -1,0 +1,11 @@
+//! macOS: POSIX calls, `sysinfo` and `lsof`, all of which work on Linux too.
+
+mod occupants;
+mod process;
+mod registry;
+mod resources;
+
+pub use occupants::{listener, listens, lock_holder};
+pub use process::{Process, arguments, has_name, own_begin_ticks, program_name};
+pub use registry::{candidates, publish};
+pub use resources::{create_nameless, memory_bytes};

@@ -1,0 +1,287 @@
+//! The arguments of `klamm console-consumer`, and the properties of the consumer and the formatter
+//! that follow from them.
+//!
+//! Not the job of this module: reading records, printing them.
+
+use anyhow::{Result, bail};
+use client::Properties;
+use client::consumer::SeekTo;
+use target::cluster;
+use terminal::arguments::Values;
+use terminal::arguments::jopt::Tool;
+
+use super::formatter::Formatter;
+use super::options::TOOL;
+
+#[derive(Debug)]
+pub(super) struct Arguments {
+    pub(super) bootstrap_servers: String,
+    pub(super) source: Source,
+    pub(super) consumer: Properties,
+    pub(super) formatter: Formatter,
+    /// None for no limit.
+    pub(super) message_count_max: Option<u64>,
+    /// The longest wait for the next record.
+    pub(super) timeout_ms: Option<u64>,
+    /// Whether records that cannot be printed are skipped.
+    pub(super) is_error_skipped: bool,
+    /// Whether a final line is printed, for which Kafka's system tests wait.
+    pub(super) is_systest: bool,
+    /// Deprecation warnings for standard output.
+    pub(super) warnings: Vec<String>,
+}
+
+/// Makes the error for invalid arguments from its message.
+type Refuse<'a> = dyn Fn(String) -> anyhow::Error + 'a;
+
+/// The topics or the partition to read.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(super) enum Source {
+    Topic(String),
+    /// The topics whose whole name the regular expression matches.
+    Included(String),
+    Partition {
+        topic: String,
+        partition: i32,
+        start: SeekTo,
+    },
+}
+
+/// Reads the arguments behind `program`. `random` makes a name for the group if none is given.
+/// Returns none for `--version`.
+///
+/// # Errors
+/// When they are not arguments of this tool, or a file cannot be read.
+pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<Option<Arguments>> {
+    read_with(&TOOL, Formatter::DEFAULT, program, arguments, random)
+}
+
+/// As [`read`], with `class` as the default formatter.
+pub(super) fn read_with(
+    tool: &Tool,
+    class: &str,
+    program: &str,
+    arguments: &[String],
+    random: u32,
+) -> Result<Option<Arguments>> {
+    let values = tool.read(program, arguments)?.values;
+    if values.has("version") {
+        return Ok(None);
+    }
+    let refuse = |message: String| tool.refusal(program, &message);
+    let source = source(&values).map_err(refuse)?;
+    let warnings = deprecations(&values, "consumer.config").map_err(refuse)?;
+    let as_error = |message| refuse(message).into();
+    let consumer = consumer(&values, &source, random, &as_error)?;
+    let formatter = formatter(&values, class, &as_error)?;
+    let (message_count_max, timeout_ms) = limits(&values).map_err(refuse)?;
+    Ok(Some(Arguments {
+        bootstrap_servers: values.last("bootstrap-server").unwrap_or_default().into(),
+        source,
+        consumer,
+        formatter,
+        message_count_max,
+        timeout_ms,
+        is_error_skipped: values.has("skip-message-on-error"),
+        is_systest: values.has("enable-systest-events"),
+        warnings,
+    }))
+}
+
+/// `--max-messages` and `--timeout-ms`; none for no limit.
+pub(super) fn limits(values: &Values) -> Result<(Option<u64>, Option<u64>), String> {
+    let count = values.number::<i32>("max-messages")?.filter(|count| *count != -1);
+    let timeout = values.number::<i64>("timeout-ms")?;
+    let count = count.map(|count| u64::try_from(count).unwrap_or(0));
+    Ok((count, timeout.and_then(|timeout| u64::try_from(timeout).ok())))
+}
+
+pub(super) fn formatter(values: &Values, default: &str, refuse: &Refuse<'_>) -> Result<Formatter> {
+    let class = values.last("formatter").unwrap_or(default);
+    let formatter = Formatter::configure(class, &formatter_properties(values)?);
+    formatter.map_err(|error| refuse(format!("{error:#}")))
+}
+
+fn source(values: &Values) -> Result<Source, String> {
+    let (topic, pattern) = (values.last("topic"), values.last("include"));
+    let partition = values.number::<i32>("partition")?;
+    let offset = values.last("offset");
+    let topic = match (topic, pattern) {
+        (Some(topic), None) => topic.to_owned(),
+        (None, Some(_)) if partition.is_some() => {
+            return Err("The topic is required when partition is specified.".to_owned());
+        }
+        (None, Some(_)) if offset.is_some() => {
+            return Err("The partition is required when offset is specified.".to_owned());
+        }
+        (None, Some(pattern)) => return Ok(Source::Included(pattern.to_owned())),
+        _ => {
+            let message = "Exactly one of the following arguments is required:";
+            return Err(format!("{message} [topic], [include]"));
+        }
+    };
+    let is_from_beginning = values.has("from-beginning");
+    let Some(partition) = partition else {
+        return match offset {
+            Some(_) => Err("The partition is required when offset is specified.".to_owned()),
+            None => Ok(Source::Topic(topic)),
+        };
+    };
+    let start = match offset {
+        Some(_) if is_from_beginning => {
+            let both = "Options from-beginning and offset cannot be specified together.";
+            return Err(both.to_owned());
+        }
+        Some(offset) => start(offset)?,
+        None if is_from_beginning => SeekTo::Beginning,
+        None => SeekTo::End,
+    };
+    Ok(Source::Partition { topic, partition, start })
+}
+
+fn start(offset: &str) -> Result<SeekTo, String> {
+    match offset.to_ascii_lowercase().as_str() {
+        "earliest" => Ok(SeekTo::Beginning),
+        "latest" => Ok(SeekTo::End),
+        number => match number.parse() {
+            Ok(number @ 0..) => Ok(SeekTo::Offset(number)),
+            _ => Err(format!(
+                "The provided offset value '{offset}' is incorrect. Valid values are 'earliest', \
+                 'latest', or a non-negative long."
+            )),
+        },
+    }
+}
+
+/// Warnings about deprecated options; an option together with its successor is refused.
+pub(super) fn deprecations(values: &Values, old_file_option: &str) -> Result<Vec<String>, String> {
+    let mut warnings = Vec::new();
+    for (new, old) in [
+        ("command-property", "consumer-property"),
+        ("command-config", old_file_option),
+        ("formatter-property", "property"),
+    ] {
+        if values.has(new) && values.has(old) {
+            let message = "cannot be specified together.";
+            return Err(format!("Options --{old} and --{new} {message}"));
+        }
+        if values.has(old) {
+            let advice = format!("Use --{new} instead.");
+            let what = "is deprecated and will be removed in a future version.";
+            warnings.push(format!("Option --{old} {what} {advice}"));
+        }
+    }
+    Ok(warnings)
+}
+
+/// The properties that the arguments give, and the group id, on which all must agree.
+pub(super) fn given(
+    values: &Values,
+    old_file_option: &'static str,
+    refuse: &Refuse<'_>,
+) -> Result<(Properties, Option<String>)> {
+    let file = values.current("command-config", old_file_option);
+    let pairs = values.current("command-property", "consumer-property");
+    let of_file = cluster::properties(values.last(file), std::iter::empty())?;
+    let given = cluster::properties(None, values.all(pairs))?;
+    let groups = [values.last("group"), of_file.get("group.id"), given.get("group.id")];
+    let mut groups: Vec<&str> = groups.into_iter().flatten().collect();
+    groups.dedup();
+    if groups.len() > 1 {
+        let groups = groups.iter().map(|group| format!("'{group}'"));
+        let groups = groups.collect::<Vec<_>>().join(", ");
+        let where_from = format!(
+            "(directly using '--group', via '--consumer-property', or via '--{old_file_option}')"
+        );
+        return Err(refuse(format!(
+            "The group ids provided in different places {where_from} do not match. Detected \
+             group ids: {groups}"
+        )));
+    }
+    let group = groups.first().map(|group| (*group).to_owned());
+    Ok((cluster::properties(values.last(file), values.all(pairs))?, group))
+}
+
+fn consumer(
+    values: &Values,
+    source: &Source,
+    random: u32,
+    refuse: &Refuse<'_>,
+) -> Result<Properties> {
+    let (mut consumer, group) = given(values, "consumer.config", refuse)?;
+    let is_partition = matches!(source, Source::Partition { .. });
+    if group.is_some() && is_partition {
+        let message = "Options group and partition cannot be specified together.";
+        return Err(refuse(message.to_owned()));
+    }
+    reset(&mut consumer, values.has("from-beginning"))?;
+    consumer.set_default("client.id", "console-consumer");
+    consumer.set_default("allow.auto.create.topics", "true");
+    if matches!(source, Source::Included(_)) {
+        // New topics are found sooner than by Kafka's tool.
+        consumer.set_default("metadata.max.age.ms", "5000");
+    }
+    match values.last("isolation-level") {
+        Some(level) => consumer.set("isolation.level", level),
+        None => consumer.set_default("isolation.level", "read_uncommitted"),
+    }
+    match group {
+        Some(group) => consumer.set("group.id", group),
+        // The group is new and will not be used again: commits are useless.
+        None => {
+            consumer.set_default("enable.auto.commit", "false");
+            if !is_partition {
+                let number = random % 100_000;
+                consumer.set("group.id", format!("console-consumer-{number}"));
+                // The only member can keep its partitions during a rebalance. Otherwise it would
+                // lose its uncommitted positions when topics or partitions are added.
+                if consumer
+                    .get("group.protocol")
+                    .is_none_or(|it| it.eq_ignore_ascii_case("classic"))
+                {
+                    consumer.set_default("partition.assignment.strategy", COOPERATIVE);
+                }
+            }
+        }
+    }
+    Ok(consumer)
+}
+
+const COOPERATIVE: &str = "org.apache.kafka.clients.consumer.CooperativeStickyAssignor";
+
+/// Sets the position of groups that have committed nothing.
+fn reset(consumer: &mut Properties, is_from_beginning: bool) -> Result<()> {
+    let name = "auto.offset.reset";
+    let default = match is_from_beginning {
+        true => "earliest",
+        false => "latest",
+    };
+    consumer.set_default(name, default);
+    match consumer.get(name) {
+        Some(given) if is_from_beginning && given != default => bail!(
+            "Can't simultaneously specify --from-beginning and '{name}={given}', please remove \
+             one option"
+        ),
+        _ => Ok(()),
+    }
+}
+
+fn formatter_properties(values: &Values) -> Result<Properties> {
+    let mut properties = cluster::properties(values.last("formatter-config"), std::iter::empty())?;
+    for (option, property) in
+        [("key-deserializer", "key.deserializer"), ("value-deserializer", "value.deserializer")]
+    {
+        if let Some(class) = values.last(option).filter(|class| !class.is_empty()) {
+            properties.set(property, class);
+        }
+    }
+    let pairs = values.current("formatter-property", "property");
+    for pair in values.all(pairs) {
+        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
+        properties.set(name, value);
+    }
+    Ok(properties)
+}
+
+#[cfg(test)]
+mod tests;

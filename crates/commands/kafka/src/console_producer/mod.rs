@@ -1,0 +1,177 @@
+//! `klamm console-producer` (`kafka-console-producer`): lines of standard input become records.
+//!
+//! Not the job of this module: the protocol; reading arguments is `arguments`'.
+//!
+//! Invariants:
+//! - Records leave in the order of their lines, in batches; with nothing more to read they leave at
+//!   once, unless somebody said how long to wait.
+//! - Whatever ends the program, the end of the input, a line that cannot be read or a signal, the
+//!   lines before it are sent first. A second signal does not wait for that.
+
+mod arguments;
+mod input;
+mod line_reader;
+mod options;
+mod sending;
+
+use std::io::{self, IsTerminal};
+use std::process::ExitCode;
+use std::time::Duration;
+
+use anyhow::{Context, Result};
+use process::runtime;
+use terminal::arguments::print_version;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals};
+use tokio::time::timeout;
+
+use crate::schemas::{Encoder, Format};
+use crate::support::outcome;
+
+use self::arguments::Arguments;
+use self::line_reader::LineFormat;
+use self::sending::{OnArrival, Sending};
+
+pub use input::{Lines, Next};
+pub use options::{SCHEMA_TOOL, TOOL};
+
+/// The bytes of a line that Linux keeps for programs that read a terminal line by line. It drops
+/// the rest silently.
+pub const TERMINAL_LINE_BYTES_MAX: usize = 4095;
+
+/// The longest wait for further lines before the queued records are sent.
+const IDLE: Duration = Duration::from_millis(2);
+
+/// Sends the lines of standard input.
+///
+/// # Errors
+/// When the arguments are none, a line cannot be read as they say, or a line could not be sent that
+/// was waited for.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let Some(arguments) = arguments::read(&call.program, &call.arguments, None)? else {
+        return print_version(out);
+    };
+    for warning in &arguments.warnings {
+        writeln!(out, "{warning}")?;
+    }
+    runtime::run_beside(produce(arguments, out))
+}
+
+/// As [`run`], with Confluent's reader for a format as the default: `kafka-avro-console-producer`
+/// and its twins.
+///
+/// # Errors
+/// As [`run`], and when a line does not match its schema.
+pub fn run_with_schemas(format: Format, call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    match arguments::read(&call.program, &call.arguments, Some(format))? {
+        Some(arguments) => runtime::run_beside(produce(arguments, out)),
+        None => print_version(out),
+    }
+}
+
+async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode> {
+    let mut encoders = Vec::new();
+    for given in arguments.schemas {
+        encoders.push(given.into_encoder().await?);
+    }
+    let mut signals = Signals::catch(OnHangup::Stop).context("catch signals")?;
+    let (servers, topic) = (arguments.bootstrap_servers, arguments.topic);
+    let is_json = out.objects().is_some();
+    let on_arrival = match is_json {
+        true => OnArrival::PrintJson,
+        false => OnArrival::SayNothing,
+    };
+    let opening = Sending::open(servers, arguments.producer, &topic, on_arrival);
+    let mut sending = match signals.unless_caught(opening).await {
+        Ok(sending) => sending?,
+        Err(signal) => return Ok(signal.exit_code().into()),
+    };
+    let mut typed = Typed {
+        topic,
+        format: arguments.lines,
+        encoders,
+        lines: Lines::of(io::stdin()),
+        is_sync: arguments.is_sync,
+        is_hasty: arguments.is_linger_default,
+        is_from_terminal: io::stdin().is_terminal(),
+        is_prompting: !is_json && io::stdin().is_terminal() && io::stdout().is_terminal(),
+    };
+    let sent = signals.unless_caught(typed.send(&mut sending, out)).await;
+    let closed = signals.unless_caught(sending.close()).await;
+    match (sent, closed) {
+        (Err(signal), _) | (Ok(_), Err(signal)) => Ok(signal.exit_code().into()),
+        (Ok(sent), Ok(())) => sent.map(|()| ExitCode::SUCCESS),
+    }
+}
+
+/// The lines of standard input and how they are sent.
+struct Typed {
+    topic: String,
+    format: LineFormat,
+    encoders: Vec<Encoder>,
+    lines: Lines,
+    is_sync: bool,
+    /// Whether queued records are sent while no lines come.
+    is_hasty: bool,
+    is_from_terminal: bool,
+    is_prompting: bool,
+}
+
+impl Typed {
+    /// Sends all lines, up to the first that cannot be read.
+    async fn send(&mut self, sending: &mut Sending, out: &mut dyn Output) -> Result<()> {
+        let mut number = 0;
+        while let Some(line) = self.next(sending, out).await? {
+            number += 1;
+            if self.is_from_terminal && line.len() >= TERMINAL_LINE_BYTES_MAX {
+                outcome::log_error(
+                    &format!("Line {number} was not sent: terminals cut lines of this length."),
+                    &format!(
+                        "Longer lines than {TERMINAL_LINE_BYTES_MAX} bytes can be read from a \
+                         file: klamm console-producer ... < FILE"
+                    ),
+                );
+                continue;
+            }
+            let mut record = self.format.record(&self.topic, number, &line)?;
+            for encoder in &self.encoders {
+                encoder.encode(&mut record, number).await?;
+            }
+            match self.is_sync {
+                true => sending.send_and_wait(record).await?,
+                false => sending.send(record).await,
+            }
+        }
+        Ok(())
+    }
+
+    async fn next(
+        &mut self,
+        sending: &mut Sending,
+        out: &mut dyn Output,
+    ) -> Result<Option<Vec<u8>>> {
+        if self.is_prompting {
+            write!(out, ">").and_then(|()| out.flush())?;
+        }
+        loop {
+            match self.lines.next().context(READ)? {
+                Next::Line(line) => return Ok(Some(line)),
+                Next::End => return Ok(None),
+                Next::Nothing => {}
+            }
+            if self.is_hasty {
+                match timeout(IDLE, self.lines.wait()).await {
+                    Ok(waited) => {
+                        waited.context(READ)?;
+                        continue;
+                    }
+                    Err(_) => sending.begin_flush(),
+                }
+            }
+            self.lines.wait().await.context(READ)?;
+        }
+    }
+}
+
+const READ: &str = "read standard input";

@@ -1,0 +1,93 @@
+//! Records with the schemas of a registry, for the console producer and consumer.
+//!
+//! Invariant: the Java classes that select a format are known in every build. Without the feature
+//! `schemas`, a tool that is given such a class fails before it reads or writes a record.
+
+#[cfg(feature = "schemas")]
+mod decoding;
+#[cfg(feature = "schemas")]
+mod encoding;
+#[cfg(not(feature = "schemas"))]
+mod omitted;
+#[cfg(feature = "schemas")]
+mod settings;
+#[cfg(feature = "schemas")]
+mod subjects;
+
+use client::{ConsumerRecord, Properties};
+
+#[cfg(not(feature = "schemas"))]
+pub use omitted::{Decoder, Encoder, GivenSchema, Subjects, is_registry_failure};
+#[cfg(feature = "schemas")]
+pub use {
+    decoding::{Decoder, is_registry_failure},
+    encoding::{Encoder, GivenSchema},
+    subjects::Subjects,
+};
+
+/// The package of Confluent's deserializers.
+const PACKAGE: &str = "io.confluent.kafka.serializers.";
+
+/// The language of a schema.
+#[derive(Debug, Clone, Copy)]
+pub enum Format {
+    Avro,
+    Json,
+    Protobuf,
+}
+
+/// The key or the value of a record.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Field {
+    Key,
+    Value,
+}
+
+impl Field {
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Key => "key",
+            Self::Value => "value",
+        }
+    }
+
+    pub fn of(self, record: &ConsumerRecord) -> Option<&[u8]> {
+        match self {
+            Self::Key => record.key.as_deref(),
+            Self::Value => record.value.as_deref(),
+        }
+    }
+}
+
+/// A key or a value that has a schema.
+#[derive(Debug)]
+pub struct Decoded {
+    pub json: String,
+    /// A number, or a GUID as text.
+    pub schema_id: serde_json::Value,
+}
+
+/// The name of Confluent's formatter or reader for a format. `kind` is the end of that name.
+pub(crate) fn class_of(format: Format, kind: &str) -> String {
+    let start = match format {
+        Format::Avro => "Avro",
+        Format::Json => "json.JsonSchema",
+        Format::Protobuf => "protobuf.Protobuf",
+    };
+    format!("io.confluent.kafka.formatter.{start}Message{kind}")
+}
+
+pub(crate) fn format_of(class: &str, kind: &str) -> Option<Format> {
+    let formats = [Format::Avro, Format::Json, Format::Protobuf];
+    formats.into_iter().find(|format| class_of(*format, kind) == class)
+}
+
+pub(crate) fn is_deserializer(class: &str) -> bool {
+    class.starts_with(PACKAGE) && class.ends_with("Deserializer")
+}
+
+/// Whether the `key` or the `value` has a deserializer of Confluent. `is_default` decides if the
+/// properties name no deserializer.
+pub(crate) fn has_schema(properties: &Properties, part: &str, is_default: bool) -> bool {
+    properties.get(&format!("{part}.deserializer")).map_or(is_default, is_deserializer)
+}

@@ -1,0 +1,174 @@
+//! `klamm verifiable-producer` (`kafka-verifiable-producer`): sends numbers to a topic and prints
+//! the outcome of each record.
+
+mod events;
+mod options;
+
+use std::io::{self, Write};
+use std::ops::ControlFlow;
+use std::process::ExitCode;
+use std::sync::{Arc, Mutex, MutexGuard};
+
+use anyhow::{Result, anyhow};
+use client::exception::Exception;
+use client::producer::{Producer, RecordMetadata};
+use client::{Cluster, Properties, Record};
+use net::clock;
+use process::runtime;
+use protocol::sync::lock;
+use target::cluster;
+use terminal::call::Call;
+use terminal::output::Output;
+use terminal::signals::{OnHangup, Signals};
+
+use crate::support::producing;
+use crate::support::throttle::Throttle;
+
+use events::{Sent, Totals};
+use options::Plan;
+pub use options::TOOL;
+
+/// Runs the tool.
+///
+/// # Errors
+/// When the arguments are wrong, or there is no producer.
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
+    let values = match TOOL.read_or_help(&call.program, &call.arguments, out)? {
+        ControlFlow::Continue(values) => values,
+        ControlFlow::Break(code) => return Ok(code),
+    };
+    let refuse = |message: String| anyhow!(TOOL.refusal(&call.program, &message));
+    let plan = Plan::of(&values).map_err(refuse)?;
+    let properties = options::properties(&values)?;
+    runtime::run_beside(produce(&plan, &properties, out))
+}
+
+async fn produce(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> Result<ExitCode> {
+    let mut signals = Signals::catch(OnHangup::Stop)?;
+    let start_ms = clock::wall_ms();
+    let reporter = Arc::new(Reporter::default());
+    out.print_json(events::startup_complete())?;
+    out.flush()?;
+    let mut sending = Sending {
+        plan,
+        reporter: Arc::clone(&reporter),
+        producer: None,
+        create_ms: plan.create_ms,
+        start_ms,
+    };
+    let caught = match signals.unless_caught(sending.send_all(properties)).await {
+        Ok(sent) => sent.map(|()| None)?,
+        Err(signal) => Some(signal),
+    };
+    if let Some((_, producer)) = sending.producer {
+        // Records that are not acknowledged are reported as errors.
+        producer.close().await?;
+    }
+    out.print_json(events::shutdown_complete())?;
+    let elapsed_ms = clock::wall_ms() - start_ms;
+    let tool_data = events::tool_data(&reporter.totals(), plan.throughput, elapsed_ms);
+    out.print_json(tool_data)?;
+    Ok(caught.map_or(ExitCode::SUCCESS, |signal| signal.exit_code().into()))
+}
+
+/// Reports the outcome of each record.
+#[derive(Debug, Default)]
+struct Reporter(Mutex<Totals>);
+
+impl Reporter {
+    /// Reports a record. The lock keeps events apart.
+    fn tell(&self, sent: &Sent, topic: &str, outcome: Result<RecordMetadata, Exception>) {
+        let mut totals = self.totals();
+        let event = match outcome {
+            Ok(written) => {
+                totals.acknowledged += 1;
+                events::send_success(sent, topic, written)
+            }
+            Err(exception) => events::send_error(sent, topic, &exception),
+        };
+        // If the output is closed, the last lines of the tool fail.
+        let _ = writeln!(io::stdout(), "{event}");
+    }
+
+    /// A thread that panicked left the counts consistent.
+    fn totals(&self) -> MutexGuard<'_, Totals> {
+        lock(&self.0)
+    }
+}
+
+/// The state of sending.
+struct Sending<'a> {
+    plan: &'a Plan,
+    reporter: Arc<Reporter>,
+    /// None until a broker has responded.
+    producer: Option<(Cluster, Producer)>,
+    /// The timestamp of the next record; none for the present time.
+    create_ms: Option<i64>,
+    start_ms: i64,
+}
+
+impl Sending<'_> {
+    async fn send_all(&mut self, properties: &Properties) -> Result<()> {
+        let mut throttle = Throttle::new(f64::from(self.plan.throughput), self.start_ms);
+        let count = u64::try_from(self.plan.record_count).unwrap_or(u64::MAX);
+        for index in 0..count {
+            let now_ms = clock::wall_ms();
+            let sent = self.plan.record(index);
+            self.reporter.totals().sent += 1;
+            if self.producer.is_none() {
+                self.connect(properties, &sent).await?;
+            }
+            let create_ms = self.next_create_ms(now_ms);
+            if let Some((cluster, producer)) = &self.producer {
+                let topic = self.plan.topic.as_str();
+                let mut record = Record::new(topic, sent.value.clone()).with_timestamp(create_ms);
+                record.key = sent.key.clone().map(Into::into);
+                let reporter = Arc::clone(&self.reporter);
+                let (name, queued) = (topic.to_owned(), sent.clone());
+                let report = move |result: client::Result<RecordMetadata>| {
+                    reporter.tell(&queued, &name, result.map_err(Exception::from));
+                };
+                // Records are only queued here.
+                if let Err(error) = producer.send_with_callback(record, report).await {
+                    self.reporter.tell(
+                        &sent,
+                        topic,
+                        Err(producing::rejection(&error, cluster, topic)),
+                    );
+                }
+            }
+            throttle.pass(index, now_ms).await;
+            // While the queue has room nothing here waits, so that a signal would not be seen.
+            tokio::task::yield_now().await;
+        }
+        Ok(())
+    }
+
+    /// As in Kafka's tool, the timestamps advance by the time since the start.
+    fn next_create_ms(&mut self, now_ms: i64) -> i64 {
+        let Some(create_ms) = &mut self.create_ms else {
+            return now_ms;
+        };
+        let this = *create_ms;
+        *create_ms += now_ms - self.start_ms;
+        this
+    }
+
+    /// Waits for a broker as long as a record may, and then reports the record as failed.
+    async fn connect(&mut self, properties: &Properties, sent: &Sent) -> Result<()> {
+        let servers = properties.get("bootstrap.servers").unwrap_or_default();
+        let topic = &self.plan.topic;
+        let cluster = match producing::connect(servers, properties, topic).await {
+            Ok(cluster) => cluster,
+            Err(error) => {
+                self.reporter.tell(sent, topic, Err(error.downcast()?));
+                return Ok(());
+            }
+        };
+        cluster::warn_if_topic_is_missing(&cluster, topic).await;
+        let producer = producing::non_transactional(&cluster, properties)?;
+        self.producer = Some((cluster, producer));
+        cluster::warn_of_unknown(properties);
+        Ok(())
+    }
+}

@@ -1,0 +1,175 @@
+//! The brokers that this user runs on this machine, for defaults and advice.
+
+use std::cell::LazyCell;
+use std::collections::BTreeMap;
+use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
+
+use anyhow::{Result, bail};
+use client::cluster::parse_addresses;
+use client::{Address, Properties};
+use process::selection::Selection;
+use process::statement::{ListenerStatement, ServingStatement};
+use process::{REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME, running};
+use terminal::arguments::OptionSpec;
+
+/// The address of a node with the default configuration.
+pub const DEFAULT_SERVERS: &str = "127.0.0.1:9092";
+
+/// The option `--bootstrap-server` of the commands that use [`servers_unless_given`].
+pub const SERVERS_OPTION: OptionSpec = OptionSpec {
+    short: Some('b'),
+    is_required: false,
+    help: "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
+    ..OptionSpec::BOOTSTRAP_SERVER
+};
+
+/// A running broker.
+#[derive(Debug, Clone)]
+pub struct LocalBroker {
+    /// Such as `node 1`.
+    pub name: String,
+    pub cluster_id: String,
+    /// The advertised addresses of its listeners for clients, in the order of the configuration.
+    pub addresses: Vec<Address>,
+    /// The URL of a schema registry on this machine that uses the broker's cluster.
+    pub registry_url: Option<String>,
+    /// The URL of a Connect worker on this machine that uses the broker's cluster.
+    pub worker_url: Option<String>,
+}
+
+/// The brokers of this machine and user that have started.
+fn brokers() -> Vec<LocalBroker> {
+    let nodes = Selection::default().find().unwrap_or_default();
+    let [registries, workers] = [REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME].map(|name| {
+        if nodes.is_empty() { Vec::new() } else { running::find(name).unwrap_or_default() }
+    });
+    let brokers = nodes.iter().filter_map(|node| {
+        let serving = node.statement.serving.as_ref()?;
+        let listeners = serving.listeners.iter().filter(|it| !it.is_for_controllers);
+        Some(LocalBroker {
+            name: node.statement.name(),
+            cluster_id: serving.cluster_id.clone(),
+            addresses: listeners.map(|it| it.address.clone()).collect(),
+            registry_url: registries.iter().find_map(|it| it.url_in(&serving.cluster_id)),
+            worker_url: workers.iter().find_map(|it| it.url_in(&serving.cluster_id)),
+        })
+    });
+    brokers.filter(|broker| !broker.addresses.is_empty()).collect()
+}
+
+/// The local brokers, as a value of `bootstrap.servers`.
+///
+/// # Errors
+/// When they belong to several clusters.
+pub fn servers() -> Result<Option<String>> {
+    let mut clusters = BTreeMap::<_, Vec<_>>::new();
+    for broker in brokers() {
+        if let Some(address) = broker.addresses.first() {
+            clusters.entry(broker.cluster_id).or_default().push(address.to_string());
+        }
+    }
+    let mut lists: Vec<_> = clusters.values().map(|addresses| addresses.join(",")).collect();
+    if lists.len() > 1 {
+        bail!("several clusters are running; pass --bootstrap-server {}", lists.join(" or "));
+    }
+    Ok(lists.pop())
+}
+
+/// The value of `--bootstrap-server`, or else that of the properties, or else the local brokers.
+///
+/// # Errors
+/// As [`servers`].
+pub fn servers_unless_given(option: Option<&str>, properties: &Properties) -> Result<String> {
+    match option.or_else(|| properties.get("bootstrap.servers")) {
+        Some(given) => Ok(given.to_owned()),
+        None => Ok(servers()?.unwrap_or_else(|| DEFAULT_SERVERS.to_owned())),
+    }
+}
+
+/// The id of the local cluster that a list of servers names.
+pub fn cluster_id(servers: &str) -> Option<String> {
+    broker(servers).map(|broker| broker.cluster_id)
+}
+
+/// A local broker that a list of servers names.
+pub fn broker(servers: &str) -> Option<LocalBroker> {
+    // Without brokers, no name needs to be resolved.
+    let ports = LazyCell::new(|| local_ports(servers));
+    brokers().into_iter().find(|broker| broker.has_any(&ports))
+}
+
+/// Names the running brokers, if the servers are on this machine but none of them is one of those.
+pub fn running_elsewhere(servers: &str) -> Option<String> {
+    let brokers = Some(brokers()).filter(|brokers| !brokers.is_empty())?;
+    describe_others(&brokers, &local_ports(servers))
+}
+
+fn describe_others(brokers: &[LocalBroker], ports: &[u16]) -> Option<String> {
+    if ports.is_empty() || brokers.iter().any(|broker| broker.has_any(ports)) {
+        return None;
+    }
+    let places = brokers.iter().filter_map(|broker| {
+        Some(format!("{} is running at {}", broker.name, broker.addresses.first()?))
+    });
+    Some(Vec::from_iter(places).join(", ")).filter(|text| !text.is_empty())
+}
+
+impl LocalBroker {
+    fn has_any(&self, ports: &[u16]) -> bool {
+        self.addresses.iter().any(|address| ports.contains(&address.port))
+    }
+}
+
+/// The ports of those servers that are on this machine.
+pub(super) fn local_ports(servers: &str) -> Vec<u16> {
+    let addresses = parse_addresses(servers).unwrap_or_default();
+    let addresses =
+        addresses.into_iter().filter_map(|it| (it.host, it.port).to_socket_addrs().ok());
+    addresses.flatten().filter(|it| is_own(it.ip())).map(|it| it.port()).collect()
+}
+
+/// Whether the address belongs to this machine: others cannot be bound.
+fn is_own(address: IpAddr) -> bool {
+    address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
+}
+
+/// The address of a registry or a worker at `url`, if its `servers` are local brokers. The scheme
+/// becomes the name of the listener.
+pub fn service_statement(url: &str, servers: &str) -> Option<ServingStatement> {
+    let cluster_id = cluster_id(servers)?;
+    let name = url.split_once("://")?.0.to_owned();
+    let address = parse_addresses(url.trim_end_matches('/')).ok()?.pop()?;
+    let listeners = vec![ListenerStatement { name, address, is_for_controllers: false }];
+    Some(ServingStatement { cluster_id, listeners })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn addresses_of_this_machine_are_known() {
+        assert_eq!(local_ports("127.0.0.1:1"), [1]);
+        assert_eq!(local_ports("PLAINTEXT://[::1]:1"), [1]);
+        // For documentation only (RFC 5737).
+        assert!(local_ports("192.0.2.1:1").is_empty());
+        assert!(local_ports("nonsense").is_empty());
+    }
+
+    #[test]
+    fn running_brokers_are_named_only_for_a_local_port_that_none_of_them_has() {
+        let addresses = vec![Address::new("127.0.0.1", 9092), Address::new("127.0.0.1", 9094)];
+        let brokers = [LocalBroker {
+            name: "node 1".into(),
+            cluster_id: "c".into(),
+            addresses,
+            registry_url: None,
+            worker_url: None,
+        }];
+        let named = describe_others(&brokers, &[9029]);
+        assert_eq!(named.as_deref(), Some("node 1 is running at 127.0.0.1:9092"));
+        assert_eq!(describe_others(&brokers, &[9029, 9094]), None);
+        assert_eq!(describe_others(&brokers, &[]), None);
+        assert_eq!(describe_others(&[], &[9029]), None);
+    }
+}

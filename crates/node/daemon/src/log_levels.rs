@@ -1,0 +1,279 @@
+//! Levels of the log: one for all parts of the program, and some for single ones. They can be
+//! changed while the node runs, and are those of `KLAMM_LOG` again after the next start.
+//!
+//! A part is a path of modules, as each line of the log names at its end; what is set for one holds
+//! for those inside of it. `root` stands for all.
+//!
+//! Invariant: the lock is held across no code of others, so that a line can be logged anywhere.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
+
+use anyhow::Result;
+use context::loggers::{AUDIT_LOGGER, LogLevel, Loggers, ROOT_LOGGER};
+use protocol::Collect;
+use terminal::logging;
+use tracing::level_filters::LevelFilter;
+use tracing::subscriber::Interest;
+use tracing::{Metadata, callsite};
+use tracing_subscriber::filter::Targets;
+use tracing_subscriber::layer::{Context, Filter};
+
+use crate::logger_names;
+
+/// Parts that can be named before they have logged anything.
+const CRATES: [&str; 2] = ["broker", "klamm"];
+/// The library for object stores logs each retry of each request. Its callers log an outage once.
+const QUIET_PARTS: &[&str] = &["object_store::"];
+/// In a node, only the balancer uses the client library, and an operator would mistake the
+/// balancer's seeks and rebalances for those of applications.
+const QUIET_PARTS_OF_NODE: &[&str] = &[QUIET_PARTS[0], "klamm_client::"];
+
+/// The levels of a process.
+#[derive(Debug)]
+pub struct LogLevels {
+    state: RwLock<State>,
+}
+
+#[derive(Debug)]
+struct State {
+    root: LogLevel,
+    /// Levels of parts.
+    own: BTreeMap<String, LogLevel>,
+    /// Parts that have something to log.
+    seen: BTreeSet<Cow<'static, str>>,
+    /// The prefixes of the parts of which the root level `info` shows only warnings and errors.
+    quiet: &'static [&'static str],
+}
+
+/// Lets through what the levels say.
+#[derive(Debug, Clone)]
+struct ByLevel(Arc<LogLevels>);
+
+/// Starts the log of the process, and returns its levels.
+///
+/// # Errors
+/// When `KLAMM_LOG` is not a list of levels, or there is a log already.
+pub fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
+    install_with(variables, is_json, QUIET_PARTS)
+}
+
+/// As [`install`], for the process of a node.
+///
+/// # Errors
+/// As [`install`].
+pub(crate) fn install_for_node(
+    variables: &[(String, String)],
+    is_json: bool,
+) -> Result<Arc<LogLevels>> {
+    install_with(variables, is_json, QUIET_PARTS_OF_NODE)
+}
+
+fn install_with(
+    variables: &[(String, String)],
+    is_json: bool,
+    quiet: &'static [&'static str],
+) -> Result<Arc<LogLevels>> {
+    let targets = logging::targets(process::environment::variable(variables, logging::VARIABLE))?;
+    let levels = Arc::new(LogLevels::new(&targets, quiet));
+    let filter = ByLevel(Arc::clone(&levels));
+    logging::install_with_names(filter, is_json, Some(AUDIT_LOGGER), logger_names::of_target)?;
+    Ok(levels)
+}
+
+impl LogLevels {
+    /// The levels that a node begins with.
+    fn new(targets: &Targets, quiet: &'static [&'static str]) -> Self {
+        let own = targets.iter();
+        let own = own.map(|(name, level)| (name.to_owned(), level_of(level)));
+        Self {
+            state: RwLock::new(State {
+                root: targets.default_level().map_or(LogLevel::Off, level_of),
+                own: own.collect_map(),
+                seen: BTreeSet::new(),
+                quiet,
+            }),
+        }
+    }
+
+    fn state(&self) -> RwLockReadGuard<'_, State> {
+        self.state.read().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn change(&self, change: impl FnOnce(&mut State)) {
+        change(&mut self.state.write().unwrap_or_else(PoisonError::into_inner));
+    }
+}
+
+impl Loggers for LogLevels {
+    fn levels(&self) -> BTreeMap<String, LogLevel> {
+        let state = self.state();
+        let set = state.own.keys().map(String::as_str);
+        let parts = set.chain(state.seen.iter().map(AsRef::as_ref)).chain(CRATES);
+        let parts = parts.map(|part| (part.to_owned(), state.level_of(part)));
+        let mut levels = parts.collect_map();
+        levels.insert(ROOT_LOGGER.to_owned(), state.root);
+        levels
+    }
+
+    fn set_level(&self, name: &str, level: Option<LogLevel>) {
+        self.change(|state| match level {
+            Some(level) if name == ROOT_LOGGER => state.root = level,
+            Some(level) => {
+                state.own.insert(name.to_owned(), level);
+            }
+            None => {
+                state.own.remove(name);
+            }
+        });
+        // Each place that logs has kept whether it may.
+        callsite::rebuild_interest_cache();
+    }
+}
+
+impl State {
+    /// The level of a part: its own, or that of the nearest one around it.
+    fn level_of(&self, part: &str) -> LogLevel {
+        let mut around = Some(part);
+        while let Some(name) = around {
+            if let Some(level) = self.own.get(name) {
+                return *level;
+            }
+            around = name.rsplit_once("::").map(|(around, _)| around);
+        }
+        match self.root {
+            LogLevel::Info if self.quiet.iter().any(|it| part.starts_with(it)) => LogLevel::Warn,
+            root => root,
+        }
+    }
+
+    fn lets_through(&self, metadata: &Metadata<'_>) -> bool {
+        *metadata.level() <= filter_of(self.level_of(&logger_names::of_target(metadata.target())))
+    }
+}
+
+impl<S> Filter<S> for ByLevel {
+    fn enabled(&self, metadata: &Metadata<'_>, _: &Context<'_, S>) -> bool {
+        self.0.state().lets_through(metadata)
+    }
+
+    fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
+        self.0.change(|state| {
+            state.seen.insert(logger_names::of_target(metadata.target()));
+        });
+        match self.0.state().lets_through(metadata) {
+            true => Interest::always(),
+            false => Interest::never(),
+        }
+    }
+
+    fn max_level_hint(&self) -> Option<LevelFilter> {
+        let state = self.0.state();
+        let levels = state.own.values().copied();
+        levels.chain([state.root]).map(filter_of).max()
+    }
+}
+
+pub fn level_of(filter: LevelFilter) -> LogLevel {
+    match filter {
+        LevelFilter::OFF => LogLevel::Off,
+        LevelFilter::ERROR => LogLevel::Error,
+        LevelFilter::WARN => LogLevel::Warn,
+        LevelFilter::INFO => LogLevel::Info,
+        LevelFilter::DEBUG => LogLevel::Debug,
+        _ => LogLevel::Trace,
+    }
+}
+
+pub fn filter_of(level: LogLevel) -> LevelFilter {
+    match level {
+        LogLevel::Off | LogLevel::Fatal => LevelFilter::OFF,
+        LogLevel::Error => LevelFilter::ERROR,
+        LogLevel::Warn => LevelFilter::WARN,
+        LogLevel::Info => LevelFilter::INFO,
+        LogLevel::Debug => LevelFilter::DEBUG,
+        LogLevel::Trace => LevelFilter::TRACE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use tracing::{Event, Subscriber};
+    use tracing_subscriber::layer::{Layer, SubscriberExt};
+
+    use super::*;
+
+    /// Counts the events that pass the filter.
+    struct Counter(Arc<AtomicUsize>);
+
+    impl<S: Subscriber> Layer<S> for Counter {
+        fn on_event(&self, _: &Event<'_>, _: Context<'_, S>) {
+            self.0.fetch_add(1, Ordering::Relaxed);
+        }
+    }
+
+    fn levels(text: &str) -> LogLevels {
+        LogLevels::new(&text.parse().unwrap(), QUIET_PARTS)
+    }
+
+    #[test]
+    fn a_part_has_the_level_of_the_nearest_one_around_it() {
+        let levels = levels("warn,broker=info,broker::node=debug");
+        let of = |part: &str| levels.state().level_of(part);
+        assert_eq!(of("broker::node::start"), LogLevel::Debug);
+        assert_eq!(of("broker::nodes"), LogLevel::Info);
+        assert_eq!(of("brokers"), LogLevel::Warn);
+    }
+
+    #[test]
+    fn a_quiet_client_logs_only_warnings_unless_more_is_requested() {
+        let part = "klamm_client::group::session";
+        let quiet = |text: &str| {
+            LogLevels::new(&text.parse().unwrap(), QUIET_PARTS_OF_NODE).state().level_of(part)
+        };
+        assert_eq!(levels("info").state().level_of(part), LogLevel::Info);
+        assert_eq!(quiet("info"), LogLevel::Warn);
+        assert_eq!(quiet("info,klamm_client=info"), LogLevel::Info);
+        assert_eq!(quiet("debug"), LogLevel::Debug);
+    }
+
+    #[test]
+    fn a_changed_level_applies_to_later_events() {
+        let event_count = |initial: &str, name: &str, level: LogLevel| {
+            let (levels, count) = (Arc::new(levels(initial)), Arc::new(AtomicUsize::new(0)));
+            let layer = Counter(Arc::clone(&count)).with_filter(ByLevel(Arc::clone(&levels)));
+            tracing::subscriber::with_default(tracing_subscriber::registry().with(layer), || {
+                tracing::warn!(target: "broker::part", "always passes");
+                assert!(levels.levels().contains_key("broker::part"));
+                levels.set_level(name, Some(level));
+                // This target's logger is `broker::part` too.
+                tracing::debug!(target: "context::part", "follows the change");
+                assert!(!levels.levels().contains_key("context::part"));
+            });
+            count.load(Ordering::Relaxed)
+        };
+        for name in ["broker", "broker::part", ROOT_LOGGER] {
+            assert_eq!(event_count("info", name, LogLevel::Debug), 2);
+        }
+        assert_eq!(event_count("debug", "broker", LogLevel::Warn), 1);
+    }
+
+    #[test]
+    fn levels_can_be_given_and_taken() {
+        let levels = levels("info");
+        let of = |part: &str| levels.levels().get(part).copied();
+        assert_eq!(of("broker"), Some(LogLevel::Info));
+        assert_eq!(of("broker::node"), None);
+        assert_eq!(levels.state().level_of("object_store::client::retry"), LogLevel::Warn);
+        levels.set_level("broker", Some(LogLevel::Trace));
+        levels.set_level(ROOT_LOGGER, Some(LogLevel::Fatal));
+        assert_eq!(of("broker"), Some(LogLevel::Trace));
+        assert_eq!(of("klamm"), Some(LogLevel::Fatal));
+        levels.set_level("broker", None);
+        assert_eq!(of("broker"), Some(LogLevel::Fatal));
+        assert_eq!(of(ROOT_LOGGER), Some(LogLevel::Fatal));
+    }
+}

@@ -1,0 +1,70 @@
+//! Connections to a running node on its own behalf: `klamm server restart` queries a secured
+//! listener with the certificate and the login with which the node reaches other nodes.
+
+use std::sync::Arc;
+
+use anyhow::{Context, Result};
+use broker::node::{NodeCredentials, check_identity_providers};
+use client::{Cluster, ClusterBuilder};
+use config::{BrokerConfig, SecurityConfig};
+use net::clock;
+use net::transport::tcp::{TcpOptions, TcpTransport};
+use process::running::RunningNode;
+use process::statement::{ListenerStatement, ServingStatement};
+use security::tls::Timestamp;
+use storage::disk;
+
+pub(super) struct OwnAccess {
+    config: SecurityConfig,
+    credentials: NodeCredentials,
+}
+
+/// A client of the node in this process, on the listener that other brokers use.
+///
+/// # Errors
+/// When the node is not ready or is no broker, or its stores cannot be used.
+pub fn own_cluster(config: &BrokerConfig) -> Result<ClusterBuilder> {
+    let node = RunningNode::at(rustix::process::getpid());
+    let serving = node.and_then(|node| node.statement.serving).context("the node is not ready")?;
+    let listener =
+        serving.listeners.iter().find(|it| it.name == config.listeners.inter_broker_name);
+    let listener = listener.context("the node is not a broker")?;
+    Ok(OwnAccess::load(config.security.clone())?.builder(listener))
+}
+
+impl OwnAccess {
+    /// # Errors
+    /// When a store or a key set cannot be used.
+    pub(super) fn load(config: SecurityConfig) -> Result<Self> {
+        let (disk, now) = (disk::for_command(), Timestamp(clock::wall_ms() / 1000));
+        let credentials = process::runtime::run(async {
+            let mut credentials = NodeCredentials::load(&disk, &config, now).await?;
+            let transport = Arc::new(TcpTransport::new(TcpOptions::default()));
+            credentials.problems.extend(check_identity_providers(&disk, transport, &config).await?);
+            Ok(credentials)
+        })?;
+        Ok(Self { config, credentials })
+    }
+
+    /// The reasons for which the node or its clients would be rejected after a restart.
+    pub(super) fn problems(&self) -> &[String] {
+        &self.credentials.problems
+    }
+
+    /// The listeners that are open or that the node has credentials for, those of brokers first.
+    pub(super) fn listeners<'a>(
+        &self,
+        serving: &'a ServingStatement,
+    ) -> impl Iterator<Item = &'a ListenerStatement> {
+        serving.listeners.iter().filter(|listener| {
+            self.config.listeners.get(&listener.name).is_none_or(|secured| secured.is_outgoing)
+        })
+    }
+
+    pub(super) fn builder(&self, listener: &ListenerStatement) -> ClusterBuilder {
+        let security = self.credentials.listeners.get(&listener.name).cloned();
+        let builder = Cluster::builder(&listener.address.to_string());
+        let builder = builder.loaded_security(security.unwrap_or_default());
+        if listener.is_for_controllers { builder.controllers() } else { builder }
+    }
+}

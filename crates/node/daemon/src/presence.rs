@@ -1,0 +1,60 @@
+//! Describes a node in the plain data of a [`process::statement::Statement`].
+
+use std::path::{Path, PathBuf, absolute};
+
+use broker::node::Node;
+use config::BrokerConfig;
+use net::transport::Address;
+use process::statement::{Condition, ListenerStatement, NodeStatement, ServingStatement};
+
+pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
+    let cluster_id = node.identity().cluster_id.clone();
+    ServingStatement { cluster_id, listeners: advertised_listeners(node, config) }
+}
+
+pub(crate) fn condition(of_node: &broker::node::Condition) -> Condition {
+    Condition {
+        offline_log_dirs: of_node.offline_log_dirs.iter().map(|path| whole(path)).collect(),
+        is_voter: of_node.is_voter,
+        has_active_controller: of_node.has_active_controller,
+    }
+}
+
+pub(crate) fn node_statement(config: &BrokerConfig) -> NodeStatement {
+    let node = &config.node;
+    let roles = [(node.roles.broker, "broker"), (node.roles.controller, "controller")];
+    let roles = roles.into_iter().filter(|(has, _)| *has);
+    NodeStatement {
+        node_id: node.id.0,
+        roles: roles.map(|(_, name)| name.to_owned()).collect(),
+        log_dirs: node.log_dirs.iter().map(|path| whole(path)).collect(),
+        metadata_log_dir: whole(&node.metadata_log_dir),
+    }
+}
+
+fn whole(path: &Path) -> PathBuf {
+    // Only an empty path has no absolute one, and no configuration has that.
+    absolute(path).unwrap_or_else(|_| path.to_owned())
+}
+
+pub(crate) fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {
+    let listeners = &config.listeners;
+    let listeners = listeners.advertised.iter().chain(&listeners.controller_advertised);
+    let statements = listeners.map(|listener| {
+        let mut bound = node.listeners().iter();
+        let bound = bound.find(|bound| bound.name.as_str() == listener.name);
+        let bound = bound.map(|bound| bound.address);
+        let port = match listener.port {
+            0 => bound.map_or(0, |address| address.port()),
+            port => port,
+        };
+        let host = listener.host.clone();
+        let host = host.or_else(|| bound.map(|address| address.ip().to_string()));
+        ListenerStatement {
+            name: listener.name.clone(),
+            address: Address::new(host.unwrap_or_default(), port),
+            is_for_controllers: config.listeners.controller_names.contains(&listener.name),
+        }
+    });
+    statements.collect()
+}

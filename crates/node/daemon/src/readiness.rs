@@ -1,0 +1,26 @@
+//! The readiness of the nodes and Connect workers that this user runs, for health checks.
+
+use anyhow::{Result, ensure};
+use process::presence::{PROCESS_NAME, REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME};
+use process::running;
+use process::statement::Phase;
+
+/// Returns the number of nodes and workers.
+///
+/// # Errors
+/// When one of them is not ready.
+pub fn require_all_ready() -> Result<usize> {
+    let mut count = 0;
+    for (kind, name) in [
+        ("node", PROCESS_NAME),
+        ("worker", WORKER_PROCESS_NAME),
+        ("registry", REGISTRY_PROCESS_NAME),
+    ] {
+        for process in running::find(name)? {
+            let phase = process.statement.phase;
+            ensure!(phase == Phase::Ready, "the {kind} is {phase}");
+            count += 1;
+        }
+    }
+    Ok(count)
+}
