@@ -18,9 +18,9 @@ use rest::https_acceptor;
 use security::text_file::to_utf8;
 use security::{ConfigMap, Secret};
 use target::https::read_settings;
-use target::local;
 use target::profiles::{Endpoint, Service};
 use target::services::{self, Given};
+use target::{Target, local};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 use terminal::output::Output;
@@ -127,11 +127,13 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     // `klamm cluster stop` must not find a console that somebody started separately.
     let _presence =
         starter.is_some().then(|| Presence::begin(CONSOLE_PROCESS_NAME, None, &variables));
+    let target = Target::of_options(&values)?.or_local()?;
+    target.check_cluster()?;
     let thread_count = thread::available_parallelism().map_or(1, usize::from).min(THREAD_COUNT_MAX);
     let mut runtime = tokio::runtime::Builder::new_multi_thread();
     let runtime = runtime.worker_threads(thread_count).enable_all().build();
     let runtime = runtime.context("start runtime")?;
-    let result = runtime.block_on(serve(&values, starter, out));
+    let result = runtime.block_on(serve(&values, target, starter, out));
     // A thread may be waiting for input.
     runtime.shutdown_background();
     result
@@ -139,11 +141,12 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 async fn serve(
     values: &Values,
+    target: Target,
     starter: Option<Starter>,
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
     let mut signals = process::catch_signals(starter.as_ref())?;
-    let server = console::bind(settings(values)?).await.context("start console")?;
+    let server = console::bind(settings(values, target)?).await.context("start console")?;
     let url = match values.has(TOKEN_FILE.long) {
         true => server.url(),
         false => server.url_with_token().reveal().clone(),
@@ -161,22 +164,16 @@ async fn serve(
     }
 }
 
-fn settings(values: &Values) -> Result<Settings> {
+fn settings(values: &Values, target: Target) -> Result<Settings> {
     let text = |option: OptionSpec| values.last(option.long).map(str::to_owned);
-    let command_config = text(OptionSpec::COMMAND_CONFIG);
-    let properties = target::cluster::properties(command_config.as_deref(), std::iter::empty())?;
     // An application's file has many properties that the console has no use for.
-    for name in properties.unread() {
+    for name in target.properties.unread() {
         if let Some(hint) = librdkafka_hint(name) {
             tracing::warn!("unknown property {name}{hint}");
         }
     }
-    let bootstrap_servers =
-        local::servers_unless_given(values.last(BOOTSTRAP_SERVER.long), &properties)?;
-    let connect = lookup(values, Service::Connect, &bootstrap_servers, connect_cluster)?;
-    let schema_registry = lookup(values, Service::Registry, &bootstrap_servers, schema_registry)?;
-    let connection_options =
-        target::cluster::connection_options(&bootstrap_servers, command_config.as_deref());
+    let connect = lookup(values, Service::Connect, &target, connect_cluster)?;
+    let schema_registry = lookup(values, Service::Registry, &target, schema_registry)?;
     let host = values.last(HOST.long).unwrap_or("127.0.0.1").trim_matches(['[', ']']);
     let tls = file(values, TLS_CONFIG.long)?.as_ref().map(https_acceptor).transpose()?;
     Ok(Settings {
@@ -184,9 +181,9 @@ fn settings(values: &Values) -> Result<Settings> {
         tls: tls.map(|(acceptor, _)| acceptor),
         public_url: text(PUBLIC_URL),
         token: token(values.last(TOKEN_FILE.long))?,
-        bootstrap_servers,
-        client_properties: properties,
-        connection_options,
+        bootstrap_servers: target.servers().to_owned(),
+        connection_options: target.options(),
+        client_properties: target.properties,
         shares_login: values.has(SHARED_LOGIN.long),
         connect,
         schema_registry,
@@ -217,12 +214,12 @@ fn token(path: Option<&str>) -> Result<Secret> {
 fn lookup<T: Clone + Send + Sync + 'static>(
     values: &Values,
     service: Service,
-    servers: &str,
+    target: &Target,
     open: fn(Endpoint) -> Result<T>,
 ) -> Result<Lookup<T>> {
     let tls = file(values, &format!("{}-config", service.option()))?.unwrap_or_default();
     let given = Given { url: values.last(service.option()), user: None, tls };
-    if let Some(endpoint) = services::named(service, &given)? {
+    if let Some(endpoint) = services::named(target, service, &given)? {
         let opened = open(endpoint)?;
         return Ok(Box::new(move || Some(opened.clone())));
     }
@@ -230,7 +227,7 @@ fn lookup<T: Clone + Send + Sync + 'static>(
     if values.has(HOST.long) || values.has(PUBLIC_URL.long) {
         return Ok(Box::new(|| None));
     }
-    let (servers, tls) = (servers.to_owned(), given.tls);
+    let (servers, tls) = (target.servers().to_owned(), given.tls);
     // A registry's client has a cache, so it is kept. It also outlasts a restart of the brokers.
     let last = Mutex::new(None::<(String, T)>);
     let find = move || {

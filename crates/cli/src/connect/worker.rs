@@ -10,8 +10,8 @@ use connect::api::ConfigMap;
 use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_worker_properties};
 use process::control::OVERRIDE;
 use process::{Control, Launch, Presence, Starter, WORKER_PROCESS_NAME, environment};
-use target::local;
-use target::profiles::{chosen, is_connection_key};
+use target::profiles::is_connection_key;
+use target::{Target, local};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 use terminal::output::Output;
@@ -143,10 +143,15 @@ fn run_until_stopped(
 
 fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
     let mut properties = file.map(read_worker_properties).transpose()?.unwrap_or_default();
-    if let (Some(profile), Some(servers)) = (chosen::get(), properties.get("bootstrap.servers")) {
-        profile.check_servers(servers, "the worker's file")?;
-    }
-    let login = target::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
+    let target = Target::of_options(values)?;
+    let servers = properties.get("bootstrap.servers").map(|servers| ("bootstrap.servers", servers));
+    target.check_settings("the worker's file", servers)?;
+    target.check_settings(
+        "--override",
+        values.all(OVERRIDE.long).filter_map(|it| it.split_once('=')),
+    )?;
+    target.check_cluster()?;
+    let login = &target.properties;
     for key in login.names().into_iter().filter(|key| is_connection_key(key)) {
         // As in Kafka, the clients of the tasks do not inherit the worker's settings.
         let prefixes = ["", "producer.", "consumer.", "admin."];
@@ -154,8 +159,8 @@ fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
             properties.set(format!("{prefix}{key}"), login.get(key).unwrap_or_default());
         }
     }
-    if let Some(servers) = values.last(BOOTSTRAP_SERVER.long) {
-        properties.set("bootstrap.servers", servers);
+    if !target.servers().is_empty() {
+        properties.set("bootstrap.servers", target.servers());
     }
     if let Some(port) = values.number::<u16>(PORT.long).map_err(anyhow::Error::msg)? {
         properties.set("listeners", format!("http://127.0.0.1:{port}"));

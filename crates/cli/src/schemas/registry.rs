@@ -13,8 +13,8 @@ use schema_registry::{Defaults, Environment, RegistryConfig, RegistryServer};
 use sd_notify::NotifyState;
 use security::ConfigMap;
 use security::java_options::JavaOptions;
-use target::local;
 use target::profiles::is_connection_key;
+use target::{Target, local};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -94,11 +94,19 @@ fn run(
     }
     let from_file = file.as_deref().map(target::cluster::file).transpose()?;
     let mut properties = ConfigMap::from_iter(from_file.unwrap_or_default());
-    let login = target::cluster::properties(values.last(CLIENT_FILE.long), std::iter::empty())?;
+    let target = Target::of_options(&values)?;
+    let overrides = values.all(OVERRIDE.long).filter_map(|text| text.split_once('='));
+    let of_brokers =
+        overrides.filter_map(|(key, value)| Some((key.trim().strip_prefix("kafkastore.")?, value)));
+    target.check_settings("--override", of_brokers)?;
+    target.check_cluster()?;
+    let login = &target.properties;
     for key in login.names().into_iter().filter(|key| is_connection_key(key)) {
         properties.set(format!("kafkastore.{key}"), login.get(key).unwrap_or_default());
     }
-    properties.extend(values.last(BOOTSTRAP_SERVER.long).map(|it| (SERVERS_KEY.into(), it.into())));
+    if !target.servers().is_empty() {
+        properties.set(SERVERS_KEY, target.servers());
+    }
     if let Some(port) = values.number::<u16>(PORT.long).map_err(anyhow::Error::msg)? {
         properties.set("listeners", format!("http://127.0.0.1:{port}"));
     }

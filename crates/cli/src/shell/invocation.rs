@@ -6,10 +6,10 @@ use std::ffi::OsString;
 use std::io::{self, IsTerminal, Stdout, Write};
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use config::nearest;
 use process::failure::message;
-use terminal::arguments::UsageError;
+use terminal::arguments::{OptionSpec, UsageError};
 use terminal::call::Call;
 use terminal::output::{Format, Output};
 use terminal::words::wrap;
@@ -18,7 +18,6 @@ use terminal::{Screen, Style};
 use crate::shell::commands::{self, Command, PROGRAM, file_name, find, find_linked};
 use crate::shell::headings::HEADINGS;
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};
-use crate::shell::profile_option::{self, Connects};
 use crate::shell::run_class;
 
 /// Prefixes of the names of Apache Kafka's tools. A link with such a name is meant to be one of
@@ -106,9 +105,10 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
             out.flush()?;
             return Ok(ExitCode::SUCCESS);
         }
-        Request::Command(command, mut call, format) => {
-            if call.program.starts_with(PROGRAM) {
-                profile_option::apply(command.grammar, &mut call)?;
+        Request::Command(command, call, format) => {
+            if call.program.starts_with(PROGRAM) && !call.arguments.iter().any(|it| it == "--help")
+            {
+                refuse_useless_profile(command, &call)?;
             }
             let mut out: Box<dyn Output> = match format {
                 Format::Text if is_terminal => Box::new(Screen::new(out, command.marks_failures)),
@@ -202,12 +202,27 @@ fn recognize(arguments: &[String]) -> Result<Request> {
     }
 }
 
+/// Explains why a command that works on this machine does not take `--profile`.
+fn refuse_useless_profile(command: &Command, call: &Call) -> Result<()> {
+    let connects = command.grammar.adds_profile() || command.grammar.has(OptionSpec::PROFILE);
+    let mut options = call.arguments.iter().take_while(|argument| *argument != "--");
+    ensure!(
+        connects || !options.any(|argument| is_profile(argument)),
+        "{} does not connect to a cluster, so it takes no --profile",
+        call.program
+    );
+    Ok(())
+}
+
+fn is_profile(argument: &str) -> bool {
+    argument.split('=').next() == Some("--profile")
+}
+
 /// Moves `--profile` behind the words of the command. An alias such as `klamm --profile prod` has
 /// the option before them.
 fn with_profile_after_command(arguments: &[String]) -> Vec<String> {
     let mut moved = arguments.to_vec();
-    let is_profile = |argument: &String| argument.split('=').next() == Some("--profile");
-    if let Some(at) = arguments.iter().take(2).position(is_profile) {
+    if let Some(at) = arguments.iter().take(2).position(|argument| is_profile(argument)) {
         let end = if arguments[at].contains('=') { at + 1 } else { at + 2 };
         let option = Vec::from_iter(moved.drain(at..end.min(arguments.len())));
         let at = find(&moved).map_or(at, |(command, _)| command.words.len());
@@ -297,7 +312,7 @@ fn further_commands(command: &Command, call: &Call) -> String {
     let lines: String = further.map(summary).collect();
     let mut text = String::new();
     if call.program.starts_with(PROGRAM) {
-        if matches!(Connects::of(command.grammar), Connects::ToBrokers | Connects::ToService) {
+        if command.grammar.adds_profile() {
             text += "\n--profile NAME takes the address and the credentials from a profile.\n";
         }
         if !lines.is_empty() {

@@ -8,5 +8,4 @@ pub(crate) mod invocation;
 mod links;
 mod manual;
 mod other_tools;
-mod profile_option;
 mod run_class;

@@ -6,9 +6,10 @@ use std::io::{self, Write};
 use anyhow::Result;
 use client::admin::{GroupListing, GroupType, Outcomes};
 use client::exception::Exception;
-use client::{Admin, Error, ErrorCode, Properties};
+use client::{Admin, Error, ErrorCode};
 use inspection::failure::execution_failure;
-use target::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
 use terminal::arguments::Values;
 use terminal::arguments::jopt::Parsed;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
@@ -33,16 +34,16 @@ pub(super) struct TypedGroups {
 }
 
 /// The bootstrap servers and the client's properties.
-pub(super) fn connection(parsed: &Parsed) -> Result<(&str, Properties)> {
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", ADMIN_CLIENT_ID);
-    Ok((parsed.single("bootstrap-server")?.unwrap_or_default(), properties))
+pub(super) fn connection(parsed: &Parsed) -> Result<Target> {
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", ADMIN_CLIENT_ID);
+    Ok(target)
 }
 
 pub(super) async fn admin(parsed: &Parsed) -> Result<Admin> {
-    let ((servers, properties), timeout) = (connection(parsed)?, consumer_groups::timeout(parsed)?);
+    let (target, timeout) = (connection(parsed)?, consumer_groups::timeout(parsed)?);
     let first = FirstCall { name: "listGroups", timeout: Some(timeout) };
-    Ok(cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?.with_timeout(timeout))
+    Ok(cluster::admin(&target, first).await?.with_timeout(timeout))
 }
 
 impl TypedGroups {

@@ -1,27 +1,22 @@
-//! The cluster that a short command uses.
+//! Chooses the target of a short command, such as `klamm topics list`.
 //!
 //! The first of these sources decides: `--profile`; an address in `--bootstrap-server` or
 //! `--command-config`; the variable `KLAMM_PROFILE`; the current profile; this machine.
-//!
-//! Invariant: the addresses and the credentials come from the same source.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
-use anyhow::{Context, Result, bail, ensure};
-use client::{Admin, Cluster};
+use anyhow::{Result, ensure};
 use security::ConfigMap;
-use terminal::Style;
 use terminal::arguments::{OptionSpec, Values};
-use tokio::time::Instant;
 
-use crate::profiles::{self, Endpoint, Profile, SERVERS, Service, Store, with_scheme};
-use crate::{cluster, local};
+use crate::profiles::{Profile, SERVERS, Service, Store, with_scheme};
+use crate::tool::named_profile;
+use crate::{Source, Target, cluster, local};
 
 pub const PROFILE: OptionSpec = OptionSpec {
     help: "The cluster to use. Default: $KLAMM_PROFILE, or else the current profile, or else the \
            cluster on this machine.",
-    ..profiles::PROFILE
+    ..OptionSpec::PROFILE
 };
 pub const BROKERS: OptionSpec = OptionSpec::optional(
     "bootstrap-server",
@@ -45,27 +40,6 @@ pub const YES: OptionSpec = OptionSpec::flag(
     "yes",
     "Do not ask first if $KLAMM_PROFILE or the current profile selects the cluster.",
 );
-
-/// Kafka's tools wait a minute for a first response, which is too long for a person.
-const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-
-/// A cluster with its services.
-#[derive(Debug)]
-pub struct Target {
-    profile: Profile,
-    source: Source,
-    is_confirmed: bool,
-}
-
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Source {
-    /// A profile that the command line names, or that was generated for the cluster on this
-    /// machine.
-    Profile,
-    /// The profile of the environment, or the current profile. The user may have forgotten it.
-    DefaultProfile,
-    Addresses,
-}
 
 impl Target {
     /// The cluster that the options and the defaults select.
@@ -101,82 +75,15 @@ impl Target {
                 }
             }
         }
-        Ok(Self { profile, source, is_confirmed: values.has(YES.long) })
-    }
-
-    /// Connects to the brokers.
-    ///
-    /// # Errors
-    /// When no broker responds in time, or the cluster is not that of the profile.
-    pub async fn connect(&self) -> Result<Cluster> {
-        self.connect_as(None).await
-    }
-
-    /// As [`Self::connect`], with another client id than that of the settings.
-    pub async fn connect_as(&self, client_id: Option<&str>) -> Result<Cluster> {
-        let (servers, mut properties) = (self.profile.servers(), self.properties());
-        properties.extend(client_id.map(|name| ("client.id", name)));
-        let deadline = Some(Instant::now() + CONNECT_TIMEOUT);
-        let cluster = match cluster::connect_until(servers, &properties, deadline).await {
-            Err(error) if cluster::is_retriable(&error) => {
-                bail!("{} does not respond", self.name())
-            }
-            connected => connected.with_context(|| format!("connect to {}", self.name()))?,
-        };
-        if self.source != Source::Addresses {
-            self.profile.check_cluster(&cluster)?;
-        }
-        Ok(cluster)
-    }
-
-    /// An admin client of the cluster.
-    ///
-    /// # Errors
-    /// As [`Self::connect`].
-    pub async fn admin(&self) -> Result<Admin> {
-        Ok(Admin::new(&self.connect().await?)?)
-    }
-
-    /// Names the cluster before a change that deletes or rewinds. If the user has not named the
-    /// profile, this asks first.
-    ///
-    /// # Errors
-    /// When the answer is not yes, or nobody can be asked and `--yes` is missing.
-    pub fn confirm(&self, change: &str) -> Result<()> {
-        let (name, profile) = (self.name(), &self.profile.name);
-        let must_ask = self.source == Source::DefaultProfile && !self.is_confirmed;
-        ensure!(
-            !must_ask || terminal::is_interactive(),
-            "this would {change} in {name}; pass --profile {profile} or --yes to confirm"
-        );
-        terminal::complain(&format!("About to {change} in {name}."), &name, Style::Warning);
-        if must_ask { terminal::ask_to_continue() } else { Ok(()) }
-    }
-
-    /// The cluster in a message.
-    pub fn name(&self) -> String {
-        let Self { profile, .. } = self;
-        match self.source {
-            Source::Addresses => format!("the cluster at {}", profile.servers()),
-            _ => format!("the cluster {} ({})", profile.name, profile.servers()),
-        }
-    }
-
-    pub fn servers(&self) -> &str {
-        self.profile.servers()
-    }
-
-    pub fn properties(&self) -> client::Properties {
-        self.profile.client_properties()
-    }
-
-    pub fn endpoint(&self, service: Service) -> Option<Endpoint> {
-        self.profile.endpoint(service)
-    }
-
-    /// The settings of a serializer, or none if the cluster has no known registry.
-    pub fn registry_settings(&self) -> Option<BTreeMap<String, String>> {
-        self.endpoint(Service::Registry).map(|_| self.profile.registry_settings())
+        Ok(Self {
+            servers: Some(profile.servers().to_owned()),
+            properties: profile.client_properties(),
+            profile,
+            source,
+            client_file: path.map(str::to_owned),
+            names_controllers: false,
+            is_confirmed: values.has(YES.long),
+        })
     }
 }
 
@@ -190,8 +97,8 @@ fn select(
         file.clone().map(|(path, settings)| profile.add_file(path, settings)).transpose()?;
         Ok((profile, source))
     };
-    if let Some(name) = values.last(PROFILE.long) {
-        return with_file(Store::read()?.get(name)?, Source::Profile);
+    if let Some(profile) = named_profile(values)? {
+        return with_file(profile, Source::Profile);
     }
     let settings = ConfigMap::from_iter(file.iter().flat_map(|(_, settings)| settings));
     let mut own = Profile { settings, ..Profile::default() };

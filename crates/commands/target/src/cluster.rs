@@ -1,13 +1,8 @@
-//! Clients of a cluster as all tools use them: properties from files and arguments, the connection,
-//! and messages of failures.
-//!
-//! Not the job of this module: the arguments of a single tool.
+//! Connects a command to the cluster of its [`Target`], and reads the properties files of clients.
 
 mod absent;
-mod bootstrap;
 mod new_topic;
 mod quorum_warning;
-pub mod stand_in;
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -22,12 +17,12 @@ use inspection::administration::Administration;
 use process::environment;
 use protocol::Backoff;
 use terminal::warn;
-use terminal::words::quote;
 use tokio::time::Instant;
+
+use crate::Target;
 
 use absent::AbsentNode;
 pub use absent::LOCAL_CLUSTER;
-pub use bootstrap::Bootstrap;
 pub use new_topic::warn_if_topic_is_missing;
 pub use quorum_warning::is_quorum_missing;
 
@@ -64,17 +59,20 @@ pub fn properties<'a>(
     path: Option<&str>,
     pairs: impl Iterator<Item = &'a str>,
 ) -> Result<Properties> {
-    let mut values = match path {
-        Some(path) => file(path)?,
-        None => BTreeMap::new(),
-    };
-    for pair in pairs {
-        let Some((name, value)) = pair.split_once('=') else {
-            bail!("Invalid command line properties: {pair}");
-        };
-        values.insert(name.to_owned(), value.to_owned());
-    }
+    let mut values = path.map(file).transpose()?.unwrap_or_default();
+    values.extend(settings_of(pairs)?);
     with_values_of_providers(values).map(Properties::from_iter)
+}
+
+/// Reads arguments of the form `name=value`.
+pub(crate) fn settings_of<'a>(
+    pairs: impl IntoIterator<Item = &'a str>,
+) -> Result<BTreeMap<String, String>> {
+    let settings = pairs.into_iter().map(|pair| match pair.split_once('=') {
+        Some((name, value)) => Ok((name.to_owned(), value.to_owned())),
+        None => bail!("Invalid command line properties: {pair}"),
+    });
+    settings.collect()
 }
 
 /// Replaces references to providers by their values.
@@ -87,37 +85,25 @@ pub fn with_values_of_providers(
     Ok(values)
 }
 
-/// Reads a properties file, or the profile that [`stand_in::FILE`] stands for.
+/// Reads a properties file.
 ///
 /// # Errors
 /// When it cannot be read, or is none.
 pub fn file(path: &str) -> Result<BTreeMap<String, String>> {
-    if let Some(chosen) = stand_in::of(path) {
-        return Ok(chosen.settings.clone());
-    }
     let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
     parse_properties(&bytes).with_context(|| format!("read {path}"))
-}
-
-/// The options that connect a suggested command to the same cluster as this command.
-pub fn connection_options(servers: &str, command_config: Option<&str>) -> String {
-    let servers = format!("--bootstrap-server {}", quote(servers));
-    match command_config.map(|file| (file, stand_in::of(file))) {
-        Some((_, Some(chosen))) => format!("--profile {}", chosen.profile),
-        Some((file, None)) => format!("{servers} --command-config {}", quote(file)),
-        None => servers,
-    }
 }
 
 /// Makes one attempt to connect to brokers. While the tool runs, it warns if the cluster has no
 /// active controller.
 ///
 /// # Errors
-/// When a property is invalid, no bootstrap server responds, or they are controllers.
-pub async fn connect(bootstrap_servers: &str, properties: &Properties) -> Result<Cluster> {
-    let cluster = Cluster::connect_to(bootstrap_servers, properties).await?;
+/// When a property is invalid, no bootstrap server responds, they are controllers, or the
+/// cluster is not that of the profile.
+pub async fn connect(target: &Target) -> Result<Cluster> {
+    let cluster = target.connect_quietly().await?;
     cluster.on_wrong_advertised_address(|warning| warn(format_args!("{warning}")));
-    quorum_warning::watch(bootstrap_servers, properties);
+    quorum_warning::watch(target.servers(), &target.properties);
     Ok(cluster)
 }
 
@@ -126,12 +112,8 @@ pub async fn connect(bootstrap_servers: &str, properties: &Properties) -> Result
 ///
 /// # Errors
 /// As [`connect`]; a retriable error only at the deadline.
-pub async fn connect_until(
-    bootstrap_servers: &str,
-    properties: &Properties,
-    deadline: Option<Instant>,
-) -> Result<Cluster> {
-    retry_until(bootstrap_servers, deadline, || connect(bootstrap_servers, properties)).await
+pub async fn connect_until(target: &Target, deadline: Option<Instant>) -> Result<Cluster> {
+    retry_until(target.servers(), deadline, || connect(target)).await
 }
 
 /// The first of these partitions that the cluster does not have, if the cluster responds.
@@ -167,19 +149,15 @@ impl FirstCall {
 ///
 /// # Errors
 /// When a property is invalid, the nodes have the other role, or none responds in time.
-pub async fn admin(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    first: FirstCall,
-) -> Result<Admin> {
+pub async fn admin(target: &Target, first: FirstCall) -> Result<Admin> {
+    let (servers, properties) = (target.servers(), &target.properties);
     let timeout = api_timeout(properties)?;
     let deadline = Some(Instant::now() + first.timeout.unwrap_or(timeout));
-    let connected = match bootstrap {
-        Bootstrap::Brokers(servers) => connect_until(servers, properties, deadline).await,
-        Bootstrap::Controllers(list) => {
-            let connect = || async { Ok(Cluster::connect_to_controllers(list, properties).await?) };
-            retry_until(list, deadline, connect).await
-        }
+    let connected = if target.names_controllers() {
+        let connect = || async { Ok(Cluster::connect_to_controllers(servers, properties).await?) };
+        retry_until(servers, deadline, connect).await
+    } else {
+        connect_until(target, deadline).await
     };
     let cluster = connected.map_err(|error| {
         let message = format!("Timed out waiting for a node assignment. Call: {}", first.name);
@@ -198,12 +176,8 @@ pub async fn admin(
 ///
 /// # Errors
 /// Also when the tool is connected to controllers and none of them is active.
-pub async fn admin_with_controller(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    first: FirstCall,
-) -> Result<Admin> {
-    let admin = admin(bootstrap, properties, first).await?;
+pub async fn admin_with_controller(target: &Target, first: FirstCall) -> Result<Admin> {
+    let admin = admin(target, first).await?;
     if admin.cluster().is_controllers() && admin.cluster().metadata().controller_id().is_none() {
         bail!(
             "find the active controller: there is none; a majority of the controllers may be down"
@@ -213,12 +187,8 @@ pub async fn admin_with_controller(
 }
 
 /// Like [`admin_with_controller`], for tools that change many resources or query every broker.
-pub async fn administration(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    first: FirstCall,
-) -> Result<Administration> {
-    Ok(Administration::new(admin_with_controller(bootstrap, properties, first).await?, warn))
+pub async fn administration(target: &Target, first: FirstCall) -> Result<Administration> {
+    Ok(Administration::new(admin_with_controller(target, first).await?, warn))
 }
 
 async fn retry_until<T, F: Future<Output = Result<T>>>(

@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
 
 use anyhow::{Result, bail};
+use client::Address;
 use client::cluster::parse_addresses;
-use client::{Address, Properties};
 use process::selection::Selection;
 use process::statement::{ListenerStatement, ServingStatement};
 use process::{REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME, running};
@@ -15,7 +15,7 @@ use terminal::arguments::OptionSpec;
 /// The address of a node with the default configuration.
 pub const DEFAULT_SERVERS: &str = "127.0.0.1:9092";
 
-/// The option `--bootstrap-server` of the commands that use [`servers_unless_given`].
+/// The option `--bootstrap-server` of the commands that use [`crate::Target::or_local`].
 pub const SERVERS_OPTION: OptionSpec = OptionSpec {
     short: Some('b'),
     is_required: false,
@@ -73,17 +73,6 @@ pub fn servers() -> Result<Option<String>> {
         bail!("several clusters are running; pass --bootstrap-server {}", lists.join(" or "));
     }
     Ok(lists.pop())
-}
-
-/// The value of `--bootstrap-server`, or else that of the properties, or else the local brokers.
-///
-/// # Errors
-/// As [`servers`].
-pub fn servers_unless_given(option: Option<&str>, properties: &Properties) -> Result<String> {
-    match option.or_else(|| properties.get("bootstrap.servers")) {
-        Some(given) => Ok(given.to_owned()),
-        None => Ok(servers()?.unwrap_or_else(|| DEFAULT_SERVERS.to_owned())),
-    }
 }
 
 /// The id of the local cluster that a list of servers names.

@@ -7,7 +7,8 @@ use anyhow::{Result, ensure};
 use rest::RestClient;
 use security::{ConfigMap, Secret};
 
-use crate::profiles::{Endpoint, Service, chosen, with_scheme};
+use crate::Target;
+use crate::profiles::{Endpoint, Service, with_scheme};
 
 /// The options with which a command names a service.
 #[derive(Default)]
@@ -22,8 +23,8 @@ pub struct Given<'a> {
 ///
 /// # Errors
 /// When the profile and the options disagree.
-pub fn named(service: Service, given: &Given<'_>) -> Result<Option<Endpoint>> {
-    let own = chosen::get().and_then(|profile| Some((profile, profile.endpoint(service)?)));
+pub fn named(target: &Target, service: Service, given: &Given<'_>) -> Result<Option<Endpoint>> {
+    let own = target.profile().and_then(|profile| Some((profile, profile.endpoint(service)?)));
     let Some((profile, endpoint)) = own else {
         return Ok(given.url.map(|url| at(service, url, given)));
     };
@@ -41,8 +42,13 @@ pub fn named(service: Service, given: &Given<'_>) -> Result<Option<Endpoint>> {
 ///
 /// # Errors
 /// Also when the profile has no such service, because the default belongs to another cluster.
-pub fn required(service: Service, given: &Given<'_>, default_url: &str) -> Result<Endpoint> {
-    match (named(service, given)?, chosen::get()) {
+pub fn required(
+    target: &Target,
+    service: Service,
+    given: &Given<'_>,
+    default_url: &str,
+) -> Result<Endpoint> {
+    match (named(target, service, given)?, target.profile()) {
         (Some(endpoint), _) => Ok(endpoint),
         (None, Some(profile)) => anyhow::bail!(
             "the profile {name} has no {}; add it with `klamm profile add {name} --update \

@@ -80,7 +80,7 @@ impl Tool {
             message: format!("{program}: error: {message}"),
             guess: None,
         };
-        let mut reader = Reader::new(&self.before, arguments);
+        let mut reader = Reader::new(&self.before, arguments, Values::new(program, self.grammar()));
         while let Some(argument) = reader.rest.next() {
             if is_option(argument) {
                 match reader.take(argument).map_err(error)? {
@@ -92,13 +92,11 @@ impl Tool {
                 }
             }
             let subcommand = self.find(argument).map_err(error)?;
-            let parsed = subcommand.parse(program, reader.rest.as_slice())?;
-            let Parsed::Run { subcommand, values } = parsed else {
-                return Ok(parsed);
-            };
-            reader.check_required().map_err(error)?;
-            reader.values.given.extend(values.given);
-            return Ok(Parsed::Run { subcommand, values: reader.values });
+            let parsed = subcommand.read(program, reader.rest.as_slice(), reader.values, None)?;
+            if let Parsed::Run { values, .. } = &parsed {
+                self.before.check_required(values).map_err(error)?;
+            }
+            return Ok(parsed);
         }
         Err(error("too few arguments".to_owned()))
     }
@@ -165,8 +163,8 @@ impl Tool {
 }
 
 impl<'a> Reader<'a> {
-    fn new(subcommand: &'static Subcommand, arguments: &'a [String]) -> Self {
-        Self { subcommand, rest: arguments.iter(), values: Values::default() }
+    fn new(subcommand: &'static Subcommand, arguments: &'a [String], values: Values) -> Self {
+        Self { subcommand, rest: arguments.iter(), values }
     }
 
     fn take(&mut self, argument: &str) -> Result<Step, String> {
@@ -184,6 +182,9 @@ impl<'a> Reader<'a> {
             Some((name, value)) => (name, Some(value)),
             None => (argument, None),
         };
+        if self.values.takes_profile && name == OptionSpec::PROFILE.long {
+            return self.give(&OptionSpec::PROFILE, value);
+        }
         let longs = || self.subcommand.options.iter().map(|option| option.long);
         let mut found: Vec<_> = longs().chain(["help"]).collect();
         found.retain(|long| long.starts_with(name));
@@ -280,27 +281,6 @@ impl<'a> Reader<'a> {
             None => Ok(()),
         }
     }
-
-    fn check_required(&self) -> Result<(), String> {
-        let exclusive = self.subcommand.exclusive;
-        let options = self.subcommand.options.iter();
-        let is_missing = |option: &&OptionSpec| match exclusive.contains(&option.long) {
-            true => !exclusive.iter().any(|long| self.values.has(long)),
-            false => !self.values.has(option.long),
-        };
-        let mut missing = options.filter(|option| option.is_required).filter(is_missing);
-        match missing.next() {
-            None => Ok(()),
-            Some(missing) if exclusive.contains(&missing.long) => {
-                let options = exclusive.iter();
-                let options = options.filter_map(|long| self.subcommand.option(long));
-                let names: Vec<String> = options.map(OptionSpec::names).collect();
-                let names = names.join(" ");
-                Err(format!("one of the arguments {names} is required"))
-            }
-            Some(missing) => Err(format!("argument {} is required", missing.names())),
-        }
-    }
 }
 
 impl Subcommand {
@@ -317,7 +297,7 @@ impl Subcommand {
     /// # Errors
     /// When they are not arguments of this subcommand.
     pub fn parse(&'static self, program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
-        self.read(program, arguments, None)
+        self.read(program, arguments, Values::new(program, self.grammar()), None)
     }
 
     /// Like [`Self::parse`], for tools that take words beside the options; they are returned.
@@ -330,7 +310,8 @@ impl Subcommand {
         arguments: &[String],
     ) -> Result<(Parsed, Vec<String>), UsageError> {
         let mut words = Vec::new();
-        let parsed = self.read(program, arguments, Some(&mut words))?;
+        let values = Values::new(program, self.grammar());
+        let parsed = self.read(program, arguments, values, Some(&mut words))?;
         Ok((parsed, words))
     }
 
@@ -338,9 +319,10 @@ impl Subcommand {
         &'static self,
         program: &str,
         arguments: &[String],
+        values: Values,
         mut words: Option<&mut Vec<String>>,
     ) -> Result<Parsed, UsageError> {
-        let mut reader = Reader::new(self, arguments);
+        let mut reader = Reader::new(self, arguments, values);
         while let Some(argument) = reader.rest.next() {
             if let Some(words) = &mut words
                 && !is_option(argument)
@@ -356,7 +338,7 @@ impl Subcommand {
                 Err(message) => return Err(self.refusal(program, &message)),
             }
         }
-        let checked = reader.check_required();
+        let checked = self.check_required(&reader.values);
         checked.map_err(|message| self.refusal(program, &message))?;
         Ok(Parsed::Run { subcommand: self.name, values: reader.values })
     }
@@ -391,6 +373,27 @@ impl Subcommand {
             usage: usage::of_subcommand(program, self),
             message: format!("{program}: error: {message}"),
             guess: None,
+        }
+    }
+
+    fn check_required(&self, values: &Values) -> Result<(), String> {
+        let exclusive = self.exclusive;
+        let options = self.options.iter();
+        let is_missing = |option: &&OptionSpec| match exclusive.contains(&option.long) {
+            true => !exclusive.iter().any(|long| values.provides(long)),
+            false => !values.provides(option.long),
+        };
+        let mut missing = options.filter(|option| option.is_required).filter(is_missing);
+        match missing.next() {
+            None => Ok(()),
+            Some(missing) if exclusive.contains(&missing.long) => {
+                let options = exclusive.iter();
+                let options = options.filter_map(|long| self.option(long));
+                let names: Vec<String> = options.map(OptionSpec::names).collect();
+                let names = names.join(" ");
+                Err(format!("one of the arguments {names} is required"))
+            }
+            Some(missing) => Err(format!("argument {} is required", missing.names())),
         }
     }
 

@@ -56,7 +56,7 @@ impl Control {
         let program = &call.program;
         let usage = format!("usage: {program} [OPTION]... {}", self.operand);
         let usage = usage.trim_end().to_owned();
-        let message = match jopt::parse(self.options, &call.arguments) {
+        let message = match jopt::parse_call(program, self.options, &call.arguments) {
             Ok(parsed) if parsed.values.has(OptionSpec::HELP.long) => {
                 write!(out, "{}", help_of_options(&usage, self.about, self.options))?;
                 return Ok(None);

@@ -36,6 +36,19 @@ impl Grammar {
     pub const fn with_operands(self, operands: &'static str) -> Self {
         Self { operands, ..self }
     }
+
+    /// Whether the tool or one of its subcommands has this option.
+    pub fn has(self, option: OptionSpec) -> bool {
+        let of_subcommands = self.subcommands.iter().flat_map(|subcommand| subcommand.options);
+        self.options.iter().chain(of_subcommands).any(|own| own.long == option.long)
+    }
+
+    /// Whether `klamm` adds `--profile` to the options, because the tool connects to brokers.
+    pub fn adds_profile(self) -> bool {
+        self.has(OptionSpec::BOOTSTRAP_SERVER)
+            && self.has(OptionSpec::COMMAND_CONFIG)
+            && !self.has(OptionSpec::PROFILE)
+    }
 }
 
 /// The options of a table, and those that every tool has.

@@ -38,12 +38,12 @@ impl Tool {
         if arguments.iter().any(|argument| argument == "--help") {
             return Err(self.refusal(program, self.about));
         }
-        let parsed = parse(self.options, arguments);
+        let parsed = parse_call(program, self.options, arguments);
         let parsed = parsed.map_err(|message| self.refusal(program, &message))?;
         let is_version_asked = parsed.values.has("version");
         let is_needed = |option: &&OptionSpec| option.is_required && !is_version_asked;
         let mut required = self.options.iter().filter(is_needed);
-        match required.find(|option| !parsed.values.has(option.long)) {
+        match required.find(|option| !parsed.values.provides(option.long)) {
             None => Ok(parsed),
             Some(option) => Err(self.refusal(program, &missing_option(option.long))),
         }
@@ -92,7 +92,21 @@ pub(super) fn guess(options: &[OptionSpec], message: &str) -> Option<&'static st
 /// # Errors
 /// When an option is not known or its value is missing or too much; the message says which.
 pub fn parse(options: &'static [OptionSpec], arguments: &[String]) -> Result<Parsed, String> {
-    let mut parsed = Parsed::default();
+    parse_call("", options, arguments)
+}
+
+/// Like [`parse`], with the options that a program of this name adds.
+///
+/// # Errors
+/// As [`parse`].
+pub fn parse_call(
+    program: &str,
+    options: &'static [OptionSpec],
+    arguments: &[String],
+) -> Result<Parsed, String> {
+    let values = Values::new(program, Grammar::of_options("", options));
+    let added = values.takes_profile.then_some(&OptionSpec::PROFILE);
+    let mut parsed = Parsed { values, others: Vec::new() };
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
         let name = argument.strip_prefix("--").or(argument.strip_prefix('-'));
@@ -109,7 +123,8 @@ pub fn parse(options: &'static [OptionSpec], arguments: &[String]) -> Result<Par
             None => (name, None),
         };
         let is_letter = |option: &OptionSpec| option.short.is_some_and(|it| name.chars().eq([it]));
-        let option = options.iter().find(|option| option.long == name || is_letter(option));
+        let option =
+            options.iter().chain(added).find(|option| option.long == name || is_letter(option));
         let option = option.ok_or_else(|| format!("{name}{UNRECOGNISED}"))?;
         let value = match (option.value, joined) {
             (None, None) => "",

@@ -42,6 +42,7 @@ pub struct OptionSpec {
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Values {
     given: Vec<(&'static str, String)>,
+    takes_profile: bool,
 }
 
 /// The error for arguments that are refused, with the usage of the tool.
@@ -54,6 +55,31 @@ pub struct UsageError {
 }
 
 impl Values {
+    /// The values before the first argument. Under the name of one of Kafka's tools, a tool has only
+    /// Kafka's options.
+    fn new(program: &str, grammar: Grammar) -> Self {
+        Self {
+            given: Vec::new(),
+            takes_profile: program.starts_with("klamm") && grammar.adds_profile(),
+        }
+    }
+
+    /// Whether `--profile` or a client's file may name the brokers instead of `--bootstrap-server`.
+    pub const fn takes_profile(&self) -> bool {
+        self.takes_profile
+    }
+
+    /// Whether a required option was given, or another option supplies its value.
+    pub fn provides(&self, long: &str) -> bool {
+        let (has_profile, file) = (self.has(OptionSpec::PROFILE.long), "command-config");
+        let is_supplied = match long {
+            "bootstrap-server" if self.has("bootstrap-controller") => false,
+            "bootstrap-server" => has_profile || self.has(file),
+            _ => long == file && has_profile,
+        };
+        self.has(long) || (self.takes_profile && is_supplied)
+    }
+
     fn give(&mut self, long: &'static str, value: impl Into<String>) {
         self.given.push((long, value.into()));
     }
@@ -175,6 +201,12 @@ impl OptionSpec {
 
     pub const COMMAND_CONFIG: Self =
         Self::optional("command-config", "FILE", "A properties file for the admin client.");
+
+    pub const PROFILE: Self = Self::optional(
+        "profile",
+        "PROFILE",
+        "The cluster to use, by its name in `klamm profile list`.",
+    );
 
     /// The brokers, where [`Self::BOOTSTRAP_CONTROLLER`] may be given instead.
     pub const BOOTSTRAP_SERVER_OR: Self =

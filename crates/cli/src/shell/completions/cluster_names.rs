@@ -5,15 +5,15 @@ use std::sync::mpsc;
 use std::thread;
 use std::time::Duration;
 
-use anyhow::{Context, Result};
-use client::{Admin, Cluster};
+use anyhow::Result;
+use client::Admin;
 use commands_klamm::short_options;
 use process::runtime;
 use rest::{Method, RestRequest};
-use target::profiles::{Service, Store};
+use target::Target;
+use target::profiles::Service;
 use target::services::{self, Given};
-use target::{Target, cluster};
-use terminal::arguments::jopt;
+use terminal::arguments::{Values, jopt};
 
 use super::position::Position;
 
@@ -39,12 +39,12 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
     let position = position.clone();
     // A thread that takes too long is left behind: it ends with the program.
     thread::spawn(move || {
-        let asked = match noun {
-            Noun::Topic | Noun::Group => runtime::run(ask_brokers(noun, &position)),
-            Noun::Subject => runtime::run(ask_service(Service::Registry, &position)),
-            Noun::Connector => runtime::run(ask_service(Service::Connect, &position)),
+        let found = match noun {
+            Noun::Topic | Noun::Group => runtime::run(query_brokers(noun, &position)),
+            Noun::Subject => runtime::run(query_service(Service::Registry, &position)),
+            Noun::Connector => runtime::run(query_service(Service::Connect, &position)),
         };
-        sender.send(asked.unwrap_or_default())
+        sender.send(found.unwrap_or_default())
     });
     let mut names = names.recv_timeout(TIMEOUT).unwrap_or_default();
     // A name is one line of the response.
@@ -52,22 +52,23 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
     names
 }
 
-async fn ask_brokers(noun: Noun, position: &Position) -> Result<Vec<String>> {
-    let (profile, servers) =
-        (position.last_value("profile"), position.last_value("bootstrap-server"));
+/// The options before the cursor that name a cluster.
+fn connection_options(position: &Position) -> Result<Values> {
     let file = CONFIGURATIONS.iter().find_map(|option| position.last_value(option));
-    let cluster = if profile.is_some() || position.is_short_command() {
-        let given = [("profile", profile), ("bootstrap-server", servers), ("command-config", file)];
-        let given =
-            given.into_iter().filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
-        let parsed = jopt::parse(short_options![], &Vec::from_iter(given));
-        let target = Target::choose(&parsed.map_err(anyhow::Error::msg)?.values)?;
-        Cluster::connect_to(target.servers(), &target.properties()).await?
-    } else {
-        let properties = cluster::properties(file, std::iter::empty())?;
-        let servers = servers.or(properties.get("bootstrap.servers")).context("no address")?;
-        Cluster::connect_to(servers, &properties).await?
+    let given = ["profile", "bootstrap-server"].map(|name| (name, position.last_value(name)));
+    let given = given.into_iter().chain([("command-config", file)]);
+    let given = given.filter_map(|(name, value)| Some(format!("--{name}={}", value?)));
+    Ok(jopt::parse(short_options![], &Vec::from_iter(given)).map_err(anyhow::Error::msg)?.values)
+}
+
+async fn query_brokers(noun: Noun, position: &Position) -> Result<Vec<String>> {
+    let values = connection_options(position)?;
+    let mut target = match position.is_short_command() {
+        true => Target::choose(&values)?,
+        false => Target::of_options(&values)?,
     };
+    target.default_to_properties();
+    let cluster = target.connect_quietly().await?;
     let admin = Admin::new(&cluster)?;
     Ok(match noun {
         Noun::Topic => admin.list_topics().await?.iter().map(|it| it.name.to_string()).collect(),
@@ -75,19 +76,19 @@ async fn ask_brokers(noun: Noun, position: &Position) -> Result<Vec<String>> {
     })
 }
 
-async fn ask_service(service: Service, position: &Position) -> Result<Vec<String>> {
-    if let Some(name) = position.last_value("profile") {
-        let mut profile = Store::read()?.get(name)?;
-        profile.resolve()?;
-        target::profiles::chosen::set(profile);
-    }
+async fn query_service(service: Service, position: &Position) -> Result<Vec<String>> {
+    let target = Target::of_tool(&connection_options(position)?, None, [])?;
     let (default_url, path) = match service {
         Service::Registry => ("127.0.0.1:8081", "/subjects"),
         Service::Connect => ("127.0.0.1:8083", "/connectors"),
     };
     let (url, user) = (position.last_value("url"), position.last_value("user"));
-    let endpoint =
-        services::required(service, &Given { url, user, ..Given::default() }, default_url)?;
+    let endpoint = services::required(
+        &target,
+        service,
+        &Given { url, user, ..Given::default() },
+        default_url,
+    )?;
     let request = RestRequest::new(Method::GET, path, "");
     Ok(serde_json::from_slice(
         &services::client(&endpoint).send(&endpoint.url, request).await?.body,

@@ -1,11 +1,8 @@
 //! The position of the cursor among the arguments of a tool: what was given before it, and what may
 //! come next.
 
-use target::profiles::PROFILE;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{Grammar, OptionSpec, with_common};
-
-use crate::shell::profile_option::Connects;
 
 /// The position behind complete arguments.
 #[derive(Debug, Clone)]
@@ -23,10 +20,9 @@ pub(super) struct Position {
 
 impl Position {
     pub(super) fn behind(grammar: Grammar, is_linked: bool, arguments: &[String]) -> Self {
-        let connects = matches!(Connects::of(grammar), Connects::ToBrokers | Connects::ToService);
         let mut position = Self {
             grammar,
-            takes_profile: connects && !is_linked,
+            takes_profile: grammar.adds_profile() && !is_linked,
             subcommand: None,
             pending: None,
             given: Vec::new(),
@@ -73,11 +69,11 @@ impl Position {
     /// The options that may come.
     pub(super) fn options(&self) -> impl Iterator<Item = &'static OptionSpec> {
         let own = self.subcommand.map_or(self.grammar.options, |subcommand| subcommand.options);
-        with_common(own).chain(self.takes_profile.then_some(&PROFILE))
+        with_common(own).chain(self.takes_profile.then_some(&OptionSpec::PROFILE))
     }
 
     pub(super) fn is_short_command(&self) -> bool {
-        Connects::of(self.grammar) == Connects::ByItself
+        self.grammar.has(OptionSpec::PROFILE) && self.grammar.has(OptionSpec::BOOTSTRAP_SERVER)
     }
 
     /// The subcommands that may come.

@@ -14,12 +14,13 @@ use std::sync::{Arc, OnceLock};
 
 use anyhow::{Context, Result, bail};
 use client::producer::DEFAULT_BUFFER_MEMORY;
-use client::{Header, Properties, Record};
+use client::{Header, Record};
 use commands_kafka::support::producing;
 use commands_kafka::support::single_value::SingleValue;
 use process::runtime;
 use protocol::records::RecordView;
 use storage::names::PartitionDirectoryName;
+use target::Target;
 use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::call::Call;
@@ -117,11 +118,13 @@ async fn produce(
     segments: &SavedSegments,
     (topic, partition): (&str, i32),
 ) -> Result<()> {
-    let servers = parsed.single("bootstrap-server")?;
-    let servers = servers.context("--execute requires --bootstrap-server")?;
-    let properties = producer_properties(parsed, segments)?;
-    let cluster = producing::connect(servers, &properties, topic).await?;
-    let producer = producing::non_transactional(&cluster, &properties)?;
+    anyhow::ensure!(
+        parsed.values.provides("bootstrap-server"),
+        "--execute requires --bootstrap-server"
+    );
+    let target = producer_target(parsed, segments)?;
+    let cluster = producing::connect(&target, topic).await?;
+    let producer = producing::non_transactional(&cluster, &target.properties)?;
     let failure = Arc::new(OnceLock::new());
     let mut batches = segments.replayed_batches();
     while failure.get().is_none()
@@ -147,13 +150,13 @@ async fn produce(
 }
 
 /// The properties of `--command-config`. The default size limits admit the largest saved record.
-fn producer_properties(parsed: &Parsed, segments: &SavedSegments) -> Result<Properties> {
-    let mut properties = parsed.command_config()?;
+fn producer_target(parsed: &Parsed, segments: &SavedSegments) -> Result<Target> {
+    let mut target = parsed.target()?;
     let size = DEFAULT_BUFFER_MEMORY.max(2 * segments.record_bytes_max());
     for name in ["max.request.size", "buffer.memory"] {
-        properties.set_default(name, size.to_string());
+        target.properties.set_default(name, size.to_string());
     }
-    Ok(properties)
+    Ok(target)
 }
 
 fn record(view: &RecordView<'_>, topic: &str, partition: i32) -> (i64, Record) {

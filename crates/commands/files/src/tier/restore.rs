@@ -18,7 +18,7 @@ use metadata::restore::{TOPIC_RESTORE, TopicRestore};
 use net::clock;
 use process::{Control, runtime};
 use remote_log::bucket::Bucket;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 use terminal::output::Output;
@@ -75,7 +75,7 @@ struct Summary {
 
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else { return Ok(ExitCode::SUCCESS) };
-    let servers = values.last("bootstrap-server").context("--bootstrap-server is missing")?;
+    ensure!(values.provides("bootstrap-server"), "--bootstrap-server is missing");
     let is_named = values.has("topic") || values.has("topic-id");
     ensure!(is_named != values.has("all"), "name a topic with --topic, or use --all");
     ensure!(is_named || !values.has("partitions"), "--partitions needs --topic");
@@ -85,8 +85,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let (location, bucket) = (store.location(), &connect(store));
         let mut topics = topics(bucket, &values).await?;
         ensure!(!topics.is_empty(), "the store has no topic below this prefix");
-        let properties = cluster::properties(values.last("command-config"), std::iter::empty())?;
-        let admin = &Admin::new(&cluster::connect(servers, &properties).await?)?;
+        let target = Target::of_options(&values)?;
+        let admin = &Admin::new(&cluster::connect(&target).await?)?;
         let described = admin.describe_cluster().await?;
         let broker = described.nodes.first().context("no broker runs")?.id;
         let is_own_prefix = is_own_prefix(admin, broker, location).await?;

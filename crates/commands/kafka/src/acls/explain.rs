@@ -14,7 +14,6 @@ use security::acl::{
     AclBinding, AclFilter, AclSet, Action, Decision, Operation, PatternFilter, Permission, Policy,
     Resource, ResourceType, WILDCARD, WILDCARD_PRINCIPAL, host_text,
 };
-use target::cluster::stand_in;
 use terminal::json_line::Object;
 use terminal::output::Output;
 use terminal::words::quote;
@@ -104,14 +103,9 @@ impl Questions {
             }
         }
         let mut command = selection.program.to_owned();
-        match selection.values().last("command-config").and_then(stand_in::of) {
-            Some(chosen) => command += &argument("profile", &chosen.profile),
-            None => {
-                for option in ["bootstrap-server", "bootstrap-controller", "command-config"] {
-                    let value = selection.values().last(option);
-                    command.extend(value.map(|value| argument(option, value)));
-                }
-            }
+        for option in ["profile", "bootstrap-server", "bootstrap-controller", "command-config"] {
+            let value = selection.values().last(option);
+            command.extend(value.map(|value| argument(option, value)));
         }
         Ok(Self { principals, host, operations, command })
     }

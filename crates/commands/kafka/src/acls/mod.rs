@@ -15,12 +15,12 @@ mod tests;
 use std::io;
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use client::Admin;
 use inspection::failure;
 use process::runtime;
 use security::acl::AclFilter;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::{UsageError, print_version};
 use terminal::call::Call;
 use terminal::output::Output;
@@ -68,9 +68,8 @@ async fn act(selection: &Selection<'_>, out: &mut dyn Output) -> Result<()> {
 }
 
 async fn connect(selection: &Selection<'_>, first_call: &'static str) -> Result<Admin> {
-    let properties = selection.parsed.command_config()?;
-    let bootstrap = Bootstrap::of(selection.values()).context("no address to connect to")?;
-    cluster::admin_with_controller(bootstrap, &properties, FirstCall::new(first_call)).await
+    let target = selection.parsed.target()?;
+    cluster::admin_with_controller(&target, FirstCall::new(first_call)).await
 }
 
 async fn add(selection: &Selection<'_>, out: &mut dyn Output) -> Result<()> {

@@ -89,7 +89,8 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
     let has = |option: &str| values.has(option);
     let require = |holds: bool, message: &str| if holds { Ok(()) } else { Err(message.to_owned()) };
     let bootstrap = "--bootstrap-server or --bootstrap-controller must be specified";
-    let (has_server, has_controller) = (has("bootstrap-server"), has("bootstrap-controller"));
+    let (has_server, has_controller) =
+        (values.provides("bootstrap-server"), has("bootstrap-controller"));
     require(!(has_server && has_controller), &format!("Only one of {bootstrap}"))?;
     require(has_server || has_controller, &format!("One of {bootstrap}"))?;
     require(

@@ -49,14 +49,13 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if parsed.values.has("version") {
         return print_version(out);
     }
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", CLIENT_ID);
-    properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", CLIENT_ID);
+    target.properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
     let outcome = runtime::run(async {
         // As Kafka's tool, this one tries once.
-        let admin = Admin::new(&cluster::connect(servers, &properties).await?)?;
-        cluster::warn_of_unknown(&properties);
+        let admin = Admin::new(&cluster::connect(&target).await?)?;
+        cluster::warn_of_unknown(&target.properties);
         print_apis(&admin, out).await
     });
     outcome::report_outcome(outcome, failure::words_of)

@@ -14,7 +14,7 @@ use client::admin::{ConfigOp, ConfigResource, ConfigResourceType};
 use inspection::TOOL_TIMEOUT;
 use inspection::administration::Administration;
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -43,12 +43,10 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = parsed.command_config()?;
+    let target = parsed.target()?;
     runtime::run(async {
         let first = FirstCall { name: action.first_call(), timeout: Some(TOOL_TIMEOUT) };
-        let bootstrap = Bootstrap::Brokers(servers);
-        let cluster = cluster::administration(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(&target, first).await?;
         match action {
             Action::List => {
                 let names = cluster.configured_names(ConfigResourceType::ClientMetrics).await?;

@@ -62,7 +62,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
         let actions = "--alter, --delete, --describe or --list";
         return Err(format!("Command must include exactly one action: {actions}."));
     }
-    if !values.has("bootstrap-server") {
+    if !values.provides("bootstrap-server") {
         // `Action::of` refuses this without the help.
         return Ok(());
     }
@@ -80,7 +80,7 @@ impl Action {
     /// When they do not say with which subscription, or the interval is no number.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let has = |option| parsed.values.has(option);
-        if !has("bootstrap-server") {
+        if !parsed.values.provides("bootstrap-server") {
             return refusal("--bootstrap-server must be specified.");
         }
         let name = parsed.single("name")?.map(str::to_owned);

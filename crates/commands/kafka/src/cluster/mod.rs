@@ -8,10 +8,11 @@ use std::io::Write;
 use std::process::ExitCode;
 
 use anyhow::Result;
+use client::ErrorKind;
 use client::exception::Exception;
-use client::{ErrorKind, Properties};
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
 use terminal::arguments::{OptionSpec, UsageError, Values};
 use terminal::call::Call;
@@ -115,22 +116,19 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         }
     };
     let id = TOOL.integer(&call.program, (subcommand, &values), "id")?;
-    let outcome = properties(&values, out).and_then(|properties| {
-        let bootstrap = Bootstrap::of(&values).unwrap_or(Bootstrap::Brokers(""));
+    let outcome = target(&values, out).and_then(|target| {
         runtime::run(async {
             match (subcommand, id) {
-                ("unregister", Some(id)) => {
-                    unregister(bootstrap, &properties, (id, &values), out).await
-                }
+                ("unregister", Some(id)) => unregister(&target, (id, &values), out).await,
                 ("unregister-controller", Some(id)) => {
-                    unregister_controller(bootstrap, &properties, id, out).await
+                    unregister_controller(&target, id, out).await
                 }
-                ("api-versions", _) => list_apis(bootstrap, &properties, out).await,
+                ("api-versions", _) => list_apis(&target, out).await,
                 ("list-endpoints", _) => {
                     let is_fenced_too = values.has("include-fenced-brokers");
-                    list_endpoints(bootstrap, &properties, is_fenced_too, out).await
+                    list_endpoints(&target, is_fenced_too, out).await
                 }
-                _ => print_id(bootstrap, &properties, out).await,
+                _ => print_id(&target, out).await,
             }
         })
     });
@@ -149,7 +147,7 @@ fn name_others(call: &Call, mut error: UsageError) -> UsageError {
     error
 }
 
-fn properties(values: &Values, out: &mut dyn Write) -> Result<Properties> {
+fn target(values: &Values, out: &mut dyn Write) -> Result<Target> {
     let old = values.last(CONFIG.long);
     let new = values.last(COMMAND_CONFIG.long);
     if old.is_some() && new.is_some() {
@@ -163,31 +161,26 @@ fn properties(values: &Values, out: &mut dyn Write) -> Result<Properties> {
              --command-config instead."
         )?;
     }
-    cluster::properties(old.or(new), std::iter::empty())
+    Target::of_tool(values, old.or(new), [])
 }
 
-async fn print_id(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    out: &mut dyn Output,
-) -> Result<()> {
-    let admin = cluster::admin(bootstrap, properties, LIST_NODES).await?;
+async fn print_id(target: &Target, out: &mut dyn Output) -> Result<()> {
+    let admin = cluster::admin(target, LIST_NODES).await?;
     let id = admin.describe_cluster().await?.cluster_id;
     let row = Object::new().with("clusterId", id.as_str());
     Ok(out.rows([row], || format!("Cluster ID: {id}\n"))?)
 }
 
 async fn unregister(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
+    target: &Target,
     (broker_id, values): (i32, &Values),
     out: &mut dyn Output,
 ) -> Result<()> {
     let first = FirstCall::new("unregisterBroker");
-    let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+    let admin = cluster::admin_with_controller(target, first).await?;
     // Controllers do not list partitions.
-    if let Bootstrap::Brokers(servers) = bootstrap {
-        confirm(sole_replicas::risk(admin.cluster(), servers, broker_id).await.as_slice(), values)?;
+    if !target.names_controllers() {
+        confirm(sole_replicas::risk(admin.cluster(), target, broker_id).await.as_slice(), values)?;
     }
     if let Err(error) = admin.unregister_broker(broker_id).await {
         if error.kind() == ErrorKind::UnsupportedVersion {
@@ -206,13 +199,12 @@ async fn unregister(
 }
 
 async fn unregister_controller(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
+    target: &Target,
     controller_id: i32,
     out: &mut dyn Output,
 ) -> Result<()> {
     let first = FirstCall::new("unregisterController");
-    let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+    let admin = cluster::admin_with_controller(target, first).await?;
     let outcome = admin.unregister_controller(controller_id).await;
     if outcome.as_ref().is_err_and(|it| Exception::from(it).class == "UnsupportedVersionException")
     {
@@ -222,27 +214,18 @@ async fn unregister_controller(
     Ok(writeln!(out, "Controller {controller_id} is no longer registered.")?)
 }
 
-async fn list_apis(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    out: &mut dyn Output,
-) -> Result<()> {
-    print_apis(&cluster::admin(bootstrap, properties, LIST_NODES).await?, out).await
+async fn list_apis(target: &Target, out: &mut dyn Output) -> Result<()> {
+    print_apis(&cluster::admin(target, LIST_NODES).await?, out).await
 }
 
-async fn list_endpoints(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    is_fenced_too: bool,
-    out: &mut dyn Output,
-) -> Result<()> {
-    let is_controllers = matches!(bootstrap, Bootstrap::Controllers(_));
+async fn list_endpoints(target: &Target, is_fenced_too: bool, out: &mut dyn Output) -> Result<()> {
+    let is_controllers = target.names_controllers();
     if is_controllers && is_fenced_too {
         let message =
             "The option --include-fenced-brokers is only supported with --bootstrap-server option";
         return Err(Exception::illegal_argument(message).into());
     }
-    let admin = cluster::admin(bootstrap, properties, LIST_NODES).await?;
+    let admin = cluster::admin(target, LIST_NODES).await?;
     let described = if is_fenced_too {
         admin.describe_cluster_with_fenced_brokers().await?
     } else {

@@ -5,14 +5,16 @@ use client::Cluster;
 use client::probe::Probe;
 use inspection::listed_offsets::some_names;
 use inspection::{SILENCE, Topology};
+use target::Target;
 use terminal::measures::count_of;
 
 /// The risk of unregistering a broker; none if there is none, or if it cannot be determined.
-pub(super) async fn risk(cluster: &Cluster, servers: &str, id: i32) -> Option<String> {
+pub(super) async fn risk(cluster: &Cluster, target: &Target, id: i32) -> Option<String> {
     let risk = risk_in(&topology(cluster).await.ok()?, id)?;
     Some(format!(
-        "{risk} To move them first, while it runs: klamm reassign-partitions --bootstrap-server \
-         {servers} --drain-broker {id} --wait"
+        "{risk} To move them first, while it runs: klamm reassign-partitions {} \
+         --drain-broker {id} --wait",
+        target.options()
     ))
 }
 

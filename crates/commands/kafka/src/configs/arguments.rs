@@ -49,7 +49,8 @@ impl Arguments {
     /// When they do not go together.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let has = |option: &str| parsed.values.has(option);
-        let (server, controller) = (has("bootstrap-server"), has("bootstrap-controller"));
+        let (server, controller) =
+            (parsed.values.provides("bootstrap-server"), has("bootstrap-controller"));
         if !server && !controller {
             return refusal(
                 "Either --bootstrap-server or --bootstrap-controller must be specified.",

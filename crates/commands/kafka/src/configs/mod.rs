@@ -22,7 +22,7 @@ use inspection::administration::Administration;
 use inspection::failure;
 use process::failure::is_io_error;
 use process::runtime;
-use target::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use target::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
 use terminal::Style;
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
@@ -69,12 +69,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 fn execute(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let arguments = Arguments::of(parsed)?;
-    let bootstrap = Bootstrap::of(&parsed.values).unwrap_or(Bootstrap::Brokers(""));
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", ADMIN_CLIENT_ID);
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", ADMIN_CLIENT_ID);
     runtime::run(async {
         let first = FirstCall::new(arguments.first_call());
-        let cluster = cluster::administration(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(&target, first).await?;
         let entities = &arguments.entities;
         match arguments.action {
             Action::Describe { all } => describe(&cluster, entities, all, out).await,

@@ -6,7 +6,7 @@
 use anyhow::{Result, bail};
 use client::Properties;
 use client::consumer::SeekTo;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::Values;
 use terminal::arguments::jopt::Tool;
 
@@ -15,9 +15,8 @@ use super::options::TOOL;
 
 #[derive(Debug)]
 pub(super) struct Arguments {
-    pub(super) bootstrap_servers: String,
     pub(super) source: Source,
-    pub(super) consumer: Properties,
+    pub(super) consumer: Target,
     pub(super) formatter: Formatter,
     /// None for no limit.
     pub(super) message_count_max: Option<u64>,
@@ -73,10 +72,9 @@ pub(super) fn read_with(
     let warnings = deprecations(&values, "consumer.config").map_err(refuse)?;
     let as_error = |message| refuse(message).into();
     let consumer = consumer(&values, &source, random, &as_error)?;
-    let formatter = formatter(&values, class, &as_error)?;
+    let formatter = formatter(&values, &consumer, class, &as_error)?;
     let (message_count_max, timeout_ms) = limits(&values).map_err(refuse)?;
     Ok(Some(Arguments {
-        bootstrap_servers: values.last("bootstrap-server").unwrap_or_default().into(),
         source,
         consumer,
         formatter,
@@ -96,9 +94,15 @@ pub(super) fn limits(values: &Values) -> Result<(Option<u64>, Option<u64>), Stri
     Ok((count, timeout.and_then(|timeout| u64::try_from(timeout).ok())))
 }
 
-pub(super) fn formatter(values: &Values, default: &str, refuse: &Refuse<'_>) -> Result<Formatter> {
+pub(super) fn formatter(
+    values: &Values,
+    target: &Target,
+    default: &str,
+    refuse: &Refuse<'_>,
+) -> Result<Formatter> {
     let class = values.last("formatter").unwrap_or(default);
-    let formatter = Formatter::configure(class, &formatter_properties(values)?);
+    let properties = crate::schemas::with_registry(formatter_properties(values)?, target)?;
+    let formatter = Formatter::configure(class, &properties);
     formatter.map_err(|error| refuse(format!("{error:#}")))
 }
 
@@ -179,10 +183,11 @@ pub(super) fn given(
     values: &Values,
     old_file_option: &'static str,
     refuse: &Refuse<'_>,
-) -> Result<(Properties, Option<String>)> {
+) -> Result<(Target, Option<String>)> {
     let file = values.current("command-config", old_file_option);
     let pairs = values.current("command-property", "consumer-property");
-    let of_file = cluster::properties(values.last(file), std::iter::empty())?;
+    let settings = values.last(file).map(cluster::file).transpose()?.unwrap_or_default();
+    let of_file = Properties::from_iter(cluster::with_values_of_providers(settings.clone())?);
     let given = cluster::properties(None, values.all(pairs))?;
     let groups = [values.last("group"), of_file.get("group.id"), given.get("group.id")];
     let mut groups: Vec<&str> = groups.into_iter().flatten().collect();
@@ -199,22 +204,18 @@ pub(super) fn given(
         )));
     }
     let group = groups.first().map(|group| (*group).to_owned());
-    Ok((cluster::properties(values.last(file), values.all(pairs))?, group))
+    Ok((Target::of_settings(values, (values.last(file), settings), values.all(pairs))?, group))
 }
 
-fn consumer(
-    values: &Values,
-    source: &Source,
-    random: u32,
-    refuse: &Refuse<'_>,
-) -> Result<Properties> {
-    let (mut consumer, group) = given(values, "consumer.config", refuse)?;
+fn consumer(values: &Values, source: &Source, random: u32, refuse: &Refuse<'_>) -> Result<Target> {
+    let (mut target, group) = given(values, "consumer.config", refuse)?;
+    let consumer = &mut target.properties;
     let is_partition = matches!(source, Source::Partition { .. });
     if group.is_some() && is_partition {
         let message = "Options group and partition cannot be specified together.";
         return Err(refuse(message.to_owned()));
     }
-    reset(&mut consumer, values.has("from-beginning"))?;
+    reset(consumer, values.has("from-beginning"))?;
     consumer.set_default("client.id", "console-consumer");
     consumer.set_default("allow.auto.create.topics", "true");
     if matches!(source, Source::Included(_)) {
@@ -244,7 +245,7 @@ fn consumer(
             }
         }
     }
-    Ok(consumer)
+    Ok(target)
 }
 
 const COOPERATIVE: &str = "org.apache.kafka.clients.consumer.CooperativeStickyAssignor";

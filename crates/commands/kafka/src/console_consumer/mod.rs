@@ -78,10 +78,10 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     let (is_error_skipped, count_max) = (arguments.is_error_skipped, arguments.message_count_max);
     let mut printing = Printing::new(arguments.formatter, is_error_skipped, count_max, out);
     let deadline = timeout.map(|timeout| Instant::now() + timeout);
-    let (servers, properties) = (&arguments.bootstrap_servers, &arguments.consumer);
+    let target = &arguments.consumer;
     let opening = async {
-        let cluster = cluster::connect_until(servers, properties, deadline).await?;
-        Records::open(&cluster, arguments.source, properties).await
+        let cluster = cluster::connect_until(target, deadline).await?;
+        Records::open(&cluster, arguments.source, &target.properties).await
     };
     let end = match signals.unless_caught(opening).await {
         Err(signal) => End::Signal(signal),

@@ -10,10 +10,10 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, Result};
+use client::ShareConsumer;
 use client::share_consumer::Outcome;
-use client::{Properties, ShareConsumer};
 use process::runtime;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::jopt::Tool;
 use terminal::arguments::{OptionSpec, Values, print_version};
 use terminal::call::Call;
@@ -87,37 +87,36 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     for warning in arguments::deprecations(&values, "consumer-config").map_err(refuse)? {
         writeln!(out, "{warning}")?;
     }
-    let (mut properties, group) = arguments::given(&values, "consumer-config", &refuse)?;
-    properties.set("group.id", group.as_deref().unwrap_or(NAME));
-    properties.set_default("client.id", NAME);
+    let (mut target, group) = arguments::given(&values, "consumer-config", &refuse)?;
+    target.properties.set("group.id", group.as_deref().unwrap_or(NAME));
+    target.properties.set_default("client.id", NAME);
     let (count_max, timeout_ms) = arguments::limits(&values).map_err(refuse)?;
     if let Some(count) = count_max.filter(|count| *count > 0) {
-        properties.set_default("max.poll.records", count.min(POLL_RECORDS_MAX).to_string());
-        properties.set_default("share.acquire.mode", "record_limit");
+        target.properties.set_default("max.poll.records", count.min(POLL_RECORDS_MAX).to_string());
+        target.properties.set_default("share.acquire.mode", "record_limit");
     }
-    let formatter = arguments::formatter(&values, super::Formatter::DEFAULT, &refuse)?;
+    let formatter = arguments::formatter(&values, &target, super::Formatter::DEFAULT, &refuse)?;
     let is_error_skipped = values.has("reject-message-on-error");
     let mut printing = Printing::new(formatter, is_error_skipped, count_max, out);
     let timeout = timeout_ms.map(Duration::from_millis);
-    let end = runtime::run_beside(consume(&values, properties, outcome, timeout, &mut printing))?;
+    let end = runtime::run_beside(consume(&values, target, outcome, timeout, &mut printing))?;
     printing.finish(&end, values.has("enable-systest-events"))
 }
 
 async fn consume(
     values: &Values,
-    properties: Properties,
+    target: Target,
     outcome: Outcome,
     timeout: Option<Duration>,
     printing: &mut Printing<'_>,
 ) -> Result<End> {
     let mut signals = Signals::catch(OnHangup::Stop).context("catch signals")?;
-    let [servers, topic] =
-        ["bootstrap-server", "topic"].map(|it| values.last(it).unwrap_or_default());
+    let topic = values.last("topic").unwrap_or_default();
     let opening = async {
         let deadline = timeout.map(|timeout| Instant::now() + timeout);
-        let cluster = cluster::connect_until(servers, &properties, deadline).await?;
+        let cluster = cluster::connect_until(&target, deadline).await?;
         cluster::warn_if_topic_is_missing(&cluster, topic).await;
-        cluster::share_consumer(&cluster, &properties, topic)
+        cluster::share_consumer(&cluster, &target.properties, topic)
     };
     let mut consumer = match signals.unless_caught(opening).await {
         Err(signal) => return Ok(End::Signal(signal)),

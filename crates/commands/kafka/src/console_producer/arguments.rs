@@ -8,7 +8,7 @@
 
 use anyhow::Result;
 use client::Properties;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::Values;
 
 use super::line_reader::LineFormat;
@@ -17,7 +17,6 @@ use crate::schemas::{Format, GivenSchema, format_of};
 
 #[derive(Debug)]
 pub(super) struct Arguments {
-    pub(super) bootstrap_servers: String,
     pub(super) topic: String,
     /// Each line waits for its acknowledgement.
     pub(super) is_sync: bool,
@@ -26,7 +25,7 @@ pub(super) struct Arguments {
     pub(super) lines: LineFormat,
     /// Empty if keys and values are sent as they are.
     pub(super) schemas: Vec<GivenSchema>,
-    pub(super) producer: Properties,
+    pub(super) producer: Target,
     /// Deprecation warnings for standard output.
     pub(super) warnings: Vec<String>,
 }
@@ -59,16 +58,17 @@ pub(super) fn read(
     let reader = cluster::properties(values.last("reader-config"), values.all(reader))?;
     let file = values.current("command-config", "producer.config");
     let pairs = values.current("command-property", "producer-property");
-    let mut producer = cluster::properties(values.last(file), values.all(pairs))?;
-    let is_linger_default = !values.has("timeout") && producer.get("linger.ms").is_none();
-    merge(&mut producer, &values).map_err(refuse)?;
+    let mut producer = Target::of_tool(&values, values.last(file), values.all(pairs))?;
+    let reader = crate::schemas::with_registry(reader, &producer)?;
+    let is_linger_default =
+        !values.has("timeout") && producer.properties.get("linger.ms").is_none();
+    merge(&mut producer.properties, &values).map_err(refuse)?;
     let lines = LineFormat::configure(&reader)?;
     let schemas = format.map(|format| GivenSchema::read_all(format, &reader, lines.has_key()));
     let schemas = schemas.transpose()?.unwrap_or_default();
     cluster::warn_of_unknown(&reader);
     let text = |long| values.last(long).unwrap_or_default().to_owned();
     Ok(Some(Arguments {
-        bootstrap_servers: text("bootstrap-server"),
         topic: text("topic"),
         is_sync: values.has("sync"),
         is_linger_default,
@@ -191,7 +191,11 @@ mod tests {
     #[test]
     fn an_option_wins_over_a_property_and_a_property_over_the_default() {
         let check = |line, name: &str, expected: &str| {
-            assert_eq!(arguments(line).producer.get(name), Some(expected), "{line} {name}");
+            assert_eq!(
+                arguments(line).producer.properties.get(name),
+                Some(expected),
+                "{line} {name}"
+            );
         };
         check("", "linger.ms", "1000");
         check("--command-property linger.ms=7", "linger.ms", "7");
@@ -207,7 +211,11 @@ mod tests {
     fn a_codec_without_a_name_is_gzip() {
         let check = |line, codec: &str| {
             let arguments = arguments(line);
-            assert_eq!(arguments.producer.get("compression.type"), Some(codec), "{line}");
+            assert_eq!(
+                arguments.producer.properties.get("compression.type"),
+                Some(codec),
+                "{line}"
+            );
         };
         check("", "none");
         check("--compression-codec", "gzip");

@@ -76,13 +76,13 @@ async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
         encoders.push(given.into_encoder().await?);
     }
     let mut signals = Signals::catch(OnHangup::Stop).context("catch signals")?;
-    let (servers, topic) = (arguments.bootstrap_servers, arguments.topic);
+    let topic = arguments.topic;
     let is_json = out.objects().is_some();
     let on_arrival = match is_json {
         true => OnArrival::PrintJson,
         false => OnArrival::SayNothing,
     };
-    let opening = Sending::open(servers, arguments.producer, &topic, on_arrival);
+    let opening = Sending::open(arguments.producer, &topic, on_arrival);
     let mut sending = match signals.unless_caught(opening).await {
         Ok(sending) => sending?,
         Err(signal) => return Ok(signal.exit_code().into()),

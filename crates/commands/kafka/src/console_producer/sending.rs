@@ -9,8 +9,8 @@ use std::sync::Arc;
 use anyhow::{Error, Result, anyhow};
 use client::exception::Exception;
 use client::producer::{self, Producer, RecordMetadata};
-use client::{Cluster, ErrorKind, Properties, Record};
-use target::cluster;
+use client::{Cluster, ErrorKind, Record};
+use target::{Target, cluster};
 use terminal::json_line::Object;
 use tokio::time::timeout;
 
@@ -18,8 +18,7 @@ use crate::support::{outcome, producing};
 
 /// A producer for one topic.
 pub(super) struct Sending {
-    bootstrap_servers: String,
-    properties: Properties,
+    target: Target,
     topic: Arc<str>,
     /// None until a broker has responded.
     producer: Option<(Cluster, Producer)>,
@@ -48,22 +47,11 @@ impl Sending {
     ///
     /// # Errors
     /// When a property cannot be applied, or a broker rejects the connection permanently.
-    pub(super) async fn open(
-        bootstrap_servers: String,
-        properties: Properties,
-        topic: &str,
-        on_arrival: OnArrival,
-    ) -> Result<Self> {
-        let block_max = producer::block_max(&properties)?;
-        let mut sending = Self {
-            bootstrap_servers,
-            properties,
-            topic: topic.into(),
-            producer: None,
-            on_arrival,
-            is_queued: false,
-        };
-        let connecting = cluster::connect(&sending.bootstrap_servers, &sending.properties);
+    pub(super) async fn open(target: Target, topic: &str, on_arrival: OnArrival) -> Result<Self> {
+        let block_max = producer::block_max(&target.properties)?;
+        let mut sending =
+            Self { target, topic: topic.into(), producer: None, on_arrival, is_queued: false };
+        let connecting = cluster::connect(&sending.target);
         match timeout(block_max, connecting).await {
             Ok(Ok(cluster)) => sending.produce_to(cluster).await?,
             Ok(Err(error)) if !cluster::is_retriable(&error) => return Err(with_class(&error)),
@@ -126,8 +114,7 @@ impl Sending {
         send: impl AsyncFnOnce(&Producer) -> client::Result<T>,
     ) -> Result<T> {
         if self.producer.is_none() {
-            let connecting =
-                producing::connect(&self.bootstrap_servers, &self.properties, &self.topic);
+            let connecting = producing::connect(&self.target, &self.topic);
             let cluster = connecting.await?;
             self.produce_to(cluster).await?;
         }
@@ -138,9 +125,9 @@ impl Sending {
     }
 
     async fn produce_to(&mut self, cluster: Cluster) -> Result<()> {
-        let producer = producing::non_transactional(&cluster, &self.properties);
+        let producer = producing::non_transactional(&cluster, &self.target.properties);
         let producer = producer.map_err(|error| with_class(&error))?;
-        cluster::warn_of_unknown(&self.properties);
+        cluster::warn_of_unknown(&self.target.properties);
         cluster::warn_if_topic_is_missing(&cluster, &self.topic).await;
         self.producer = Some((cluster, producer));
         Ok(())

@@ -28,7 +28,7 @@ use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use inspection::groups::ClusterGroups;
 use process::runtime;
-use target::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use target::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::{Values, print_version};
 use terminal::call::Call;
@@ -102,14 +102,13 @@ fn validate_regex(regex: &str, out: &mut dyn Write) -> Result<()> {
 }
 
 fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", ADMIN_CLIENT_ID);
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", ADMIN_CLIENT_ID);
     runtime::run(async {
         let values = &parsed.values;
         let timeout = timeout(parsed)?;
         let first = FirstCall { name: first_call(values), timeout: Some(timeout) };
-        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let admin = cluster::admin(&target, first).await?;
         let groups = ClusterGroups::new(admin.with_timeout(timeout), terminal::warn);
         if values.has("list") {
             list::run(&groups, values, out).await

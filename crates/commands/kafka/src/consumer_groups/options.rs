@@ -110,7 +110,7 @@ pub(crate) fn timeout(parsed: &Parsed) -> Result<Duration> {
 /// When it is not allowed, with the message of Kafka's tool.
 pub(super) fn check(values: &Values) -> Result<(), String> {
     check_values(values)?;
-    if !values.has("validate-regex") && !values.has("bootstrap-server") {
+    if !values.has("validate-regex") && !values.provides("bootstrap-server") {
         return Err(missing_option("bootstrap-server"));
     }
     if values.has("describe") {

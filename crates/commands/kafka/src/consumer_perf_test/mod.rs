@@ -16,12 +16,12 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::exception::Exception;
-use client::{Cluster, Consumer, ConsumerRecord, Properties};
+use client::{Cluster, Consumer, ConsumerRecord};
 use inspection::failure;
 use net::clock;
 use process::runtime;
 use protocol::Collect;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::Unit;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -51,21 +51,20 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     options::check(&parsed.values).map_err(refuse)?;
     let outcome = (|| {
         let plan = Plan::of(&parsed)?;
-        let properties = options::properties(&parsed.values, out)?;
+        let target = options::target(&parsed.values, out)?;
         if plan.with_header {
             out.heading(&report::header(plan.is_detailed))?;
         }
-        runtime::run_beside(consume(&plan, &properties, out))
+        runtime::run_beside(consume(&plan, &target, out))
     })();
     outcome::report_outcome(outcome, failure::words_of)
 }
 
-async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> Result<()> {
-    let servers = properties.get("bootstrap.servers").unwrap_or_default().to_owned();
+async fn consume(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<()> {
     let start_ms = clock::wall_ms();
     let wait = Duration::from_millis(plan.timeout_ms.try_into().unwrap_or_default());
     let deadline = Some(Instant::now() + wait);
-    let cluster = match cluster::connect_until(&servers, properties, deadline).await {
+    let cluster = match cluster::connect_until(target, deadline).await {
         Ok(cluster) => cluster,
         // No node has answered: nothing was consumed in time.
         Err(error) if cluster::is_retriable(&error) => {
@@ -75,15 +74,15 @@ async fn consume(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
     };
     let start_ms = clock::wall_ms();
     let rebalances = Rebalances::new(start_ms);
-    let mut consumer = cluster::consumer(&cluster, properties)?;
+    let mut consumer = cluster::consumer(&cluster, &target.properties)?;
     consumer.set_rebalance_listener(rebalances.clone())?;
-    cluster::warn_of_unknown(properties);
+    cluster::warn_of_unknown(&target.properties);
     consumer.subscribe(topics(&cluster, &plan.topics).await?)?;
     let mut progress = Progress::new(clock::wall_ms());
     read(plan, &mut consumer, &rebalances, &mut progress, out).await?;
     conclude(plan, &progress, (start_ms, rebalances.total_ms()), out)?;
     if plan.with_metrics {
-        let client_id = properties.get("client.id").unwrap_or_default();
+        let client_id = target.properties.get("client.id").unwrap_or_default();
         metrics_table::print(&consumer.metrics().list(), client_id, out)?;
     }
     if let Err(error) = consumer.close().await {

@@ -3,10 +3,9 @@
 use std::io::Write;
 
 use anyhow::Result;
-use client::Properties;
 use java::{DateFormat, LenientPattern};
 use net::clock;
-use target::cluster;
+use target::Target;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, Values};
 
@@ -163,27 +162,26 @@ impl Plan {
 ///
 /// # Errors
 /// When a file cannot be read.
-pub(super) fn properties(values: &Values, out: &mut dyn Write) -> Result<Properties> {
-    let mut properties = common_properties(values, "max.partition.fetch.bytes", out)?;
+pub(super) fn target(values: &Values, out: &mut dyn Write) -> Result<Target> {
+    let mut target = common_target(values, "max.partition.fetch.bytes", out)?;
     let reset = if values.has("from-latest") { "latest" } else { "earliest" };
     let new_group = || format!("perf-consumer-{}", clock::wall_ms() % 100_000);
-    properties.extend([
-        ("bootstrap.servers", values.last("bootstrap-server").unwrap_or_default().to_owned()),
+    target.properties.extend([
         ("group.id", values.last("group").map_or_else(new_group, str::to_owned)),
         ("auto.offset.reset", reset.to_owned()),
         ("check.crcs", "false".to_owned()),
     ]);
-    properties.set_default("client.id", CLIENT_ID);
-    properties.set_default("allow.auto.create.topics", "true");
-    Ok(properties)
+    target.properties.set_default("client.id", CLIENT_ID);
+    target.properties.set_default("allow.auto.create.topics", "true");
+    Ok(target)
 }
 
 /// The properties for both kinds of consumer. `--fetch-size` sets `fetch_size_key`.
-pub(super) fn common_properties(
+pub(super) fn common_target(
     values: &Values,
     fetch_size_key: &str,
     out: &mut dyn Write,
-) -> Result<Properties> {
+) -> Result<Target> {
     if values.has("messages") {
         writeln!(out, "Warning: --messages is deprecated. Use --num-records instead.")?;
     }
@@ -192,16 +190,16 @@ pub(super) fn common_properties(
         writeln!(out, "Warning: --consumer.config is deprecated. Use --command-config instead.")?;
     }
     let file = file.or(values.last("command-config"));
-    let mut properties = cluster::properties(file, std::iter::empty())?;
-    for pair in values.all("command-property") {
-        let (name, value) = pair.split_once('=').unwrap_or((pair, ""));
-        properties.set(name, value);
-    }
+    let mut target = Target::of_tool(values, file, [])?;
+    let pairs =
+        || values.all("command-property").map(|pair| pair.split_once('=').unwrap_or((pair, "")));
+    target.check_settings("the command line", pairs())?;
+    target.properties.extend(pairs());
     let buffer_bytes = number(values, "socket-buffer-size")?.unwrap_or(2 << 20);
     let fetch_bytes = number(values, "fetch-size")?.unwrap_or(1 << 20);
-    properties.set("receive.buffer.bytes", buffer_bytes.to_string());
-    properties.set(fetch_size_key, fetch_bytes.to_string());
-    Ok(properties)
+    target.properties.set("receive.buffer.bytes", buffer_bytes.to_string());
+    target.properties.set(fetch_size_key, fetch_bytes.to_string());
+    Ok(target)
 }
 
 fn number(values: &Values, option: &str) -> Result<Option<i64>> {
@@ -246,7 +244,7 @@ mod tests {
         let line = "--topic t --num-records 5 --command-property group.id=x \
                     --command-property client.id=c --group g";
         let mut out = Vec::new();
-        let properties = properties(&parsed(line).values, &mut out).unwrap();
+        let properties = target(&parsed(line).values, &mut out).unwrap().properties;
         assert_eq!(properties.get("group.id"), Some("g"));
         assert_eq!(properties.get("client.id"), Some("c"));
         assert_eq!(properties.get("auto.offset.reset"), Some("earliest"));

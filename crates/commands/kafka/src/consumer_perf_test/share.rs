@@ -10,11 +10,11 @@ use std::time::Duration;
 
 use anyhow::Result;
 use client::metrics::Metric;
-use client::{Properties, ShareConsumer, ShareRecord};
+use client::{ShareConsumer, ShareRecord};
 use inspection::failure;
 use net::{SpawnInSet, clock};
 use process::runtime;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::Unit;
 use terminal::arguments::jopt::Tool;
 use terminal::arguments::{OptionSpec, Values, print_version};
@@ -94,13 +94,13 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     options::check(values).map_err(|message| TOOL.refusal(&call.program, &message))?;
     let outcome = (|| {
         let plan = Plan::of(&parsed)?;
-        let mut properties = options::common_properties(values, "fetch.max.bytes", out)?;
-        properties.set("group.id", values.last("group").unwrap_or("perf-share-consumer"));
-        properties.set_default("client.id", "perf-share-consumer-client");
+        let mut target = options::common_target(values, "fetch.max.bytes", out)?;
+        target.properties.set("group.id", values.last("group").unwrap_or("perf-share-consumer"));
+        target.properties.set_default("client.id", "perf-share-consumer-client");
         if plan.with_header {
             out.heading(HEADER)?;
         }
-        runtime::run_beside(consume(&plan, values, properties, out))
+        runtime::run_beside(consume(&plan, values, target, out))
     })();
     outcome::report_outcome(outcome, failure::words_of)
 }
@@ -108,13 +108,12 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 async fn consume(
     plan: &Plan,
     values: &Values,
-    mut properties: Properties,
+    mut target: Target,
     out: &mut dyn Output,
 ) -> Result<()> {
     let count = values.number::<u16>("threads").map_err(illegal)?.unwrap_or(1).max(1);
-    let [servers, topic] =
-        ["bootstrap-server", "topic"].map(|it| values.last(it).unwrap_or_default());
-    let base_id = properties.get("client.id").unwrap_or_default().to_owned();
+    let topic = values.last("topic").unwrap_or_default();
+    let base_id = target.properties.get("client.id").unwrap_or_default().to_owned();
     let wait = Duration::from_millis(plan.timeout_ms.try_into().unwrap_or_default());
     let start = Totals { at_ms: clock::wall_ms(), ..Totals::default() };
     let (sender, accepted) = mpsc::unbounded_channel();
@@ -122,13 +121,12 @@ async fn consume(
     for index in 0..usize::from(count) {
         let client_id =
             if count == 1 { base_id.clone() } else { format!("{base_id}-{}", index + 1) };
-        properties.set("client.id", &client_id);
-        let cluster =
-            cluster::connect_until(servers, &properties, Some(Instant::now() + wait)).await?;
+        target.properties.set("client.id", &client_id);
+        let cluster = cluster::connect_until(&target, Some(Instant::now() + wait)).await?;
         if index == 0 {
             cluster::warn_if_topic_is_missing(&cluster, topic).await;
         }
-        let consumer = cluster::share_consumer(&cluster, &properties, topic)?;
+        let consumer = cluster::share_consumer(&cluster, &target.properties, topic)?;
         tasks.spawn_boxed(accept_all(consumer, index, sender.clone()));
         workers.push(Worker { client_id, totals: start, reported: start });
     }

@@ -15,7 +15,7 @@ use client::admin::{DelegationToken, NewDelegationToken, Principal};
 use java::DateFormat;
 use java::text::list;
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -53,11 +53,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 fn connect_and_act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let action = Action::of(parsed)?;
-    let bootstrap = Bootstrap::Brokers(parsed.single("bootstrap-server")?.unwrap_or_default());
-    let properties = parsed.command_config()?;
+    let target = parsed.target()?;
     runtime::run(async {
-        let admin =
-            cluster::admin(bootstrap, &properties, FirstCall::new(action.call_name())).await?;
+        let admin = cluster::admin(&target, FirstCall::new(action.call_name())).await?;
         act(&admin, action, out).await
     })
 }

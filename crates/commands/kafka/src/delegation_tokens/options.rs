@@ -78,7 +78,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
         return Err(format!("Command must include exactly one action: {actions}"));
     };
     let mut required = ["bootstrap-server", "command-config"].iter().chain(required);
-    match required.find(|option| !values.has(option)) {
+    match required.find(|option| !values.provides(option)) {
         Some(option) => Err(missing_option(option)),
         None => values.exclude(action, excluded),
     }

@@ -13,7 +13,7 @@ use inspection::failure;
 use process::runtime;
 use protocol::Collect;
 use serde_json::Value;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::Style;
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, print_version};
@@ -56,14 +56,13 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = parsed.command_config()?;
+    let target = parsed.target()?;
     let path = parsed.single("offset-json-file")?.unwrap_or_default();
     let offsets = offsets::parse(&json_file::text(path)?)?;
     out.heading("Executing records delete operation")?;
     runtime::run(async {
         let first = FirstCall::new("deleteRecords");
-        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let admin = cluster::admin(&target, first).await?;
         let outcomes = admin.delete_records(&offsets).await.into_iter();
         let outcomes = outcomes.map(|(key, it)| (key, it.map_err(Exception::from))).collect_map();
         out.heading("Records delete operation completed:")?;

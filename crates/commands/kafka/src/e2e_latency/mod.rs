@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 use anyhow::{Result, anyhow, bail};
 use client::admin::NewTopic;
 use client::consumer::SeekTo;
-use client::{Admin, Cluster, Consumer, ConsumerRecord, Properties, Record, TopicPartition};
+use client::{Admin, Cluster, Consumer, ConsumerRecord, Record, TopicPartition};
 use inspection::failure;
 use process::runtime;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::print_version;
 use terminal::call::Call;
 use terminal::json_line::Object;
@@ -40,22 +40,22 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         return print_version(out);
     };
     let outcome = (|| {
-        let properties = cluster::properties(plan.file.as_deref(), std::iter::empty())?;
-        runtime::run_beside(measure(&plan, properties, out))
+        let target = Target::of_tool(&plan.values, plan.file.as_deref(), [])?;
+        runtime::run_beside(measure(&plan, target, out))
     })();
     outcome::report_outcome(outcome, failure::words_of)
 }
 
-async fn measure(plan: &Plan, mut properties: Properties, out: &mut dyn Output) -> Result<()> {
-    properties.set("linger.ms", "0");
-    properties.set("acks", plan.acks.as_str());
-    let cluster = cluster::connect_until(&plan.servers, &properties, None).await?;
+async fn measure(plan: &Plan, mut target: Target, out: &mut dyn Output) -> Result<()> {
+    target.properties.set("linger.ms", "0");
+    target.properties.set("acks", plan.acks.as_str());
+    let cluster = cluster::connect_until(&target, None).await?;
     if cluster.refresh(&[&plan.topic]).await?.topic(&plan.topic).is_none() {
         create(&plan.topic, &cluster, out).await?;
     }
-    let producer = producing::non_transactional(&cluster, &properties)?;
-    let mut consumer = cluster::consumer(&cluster, &properties)?;
-    cluster::warn_of_unknown(&properties);
+    let producer = producing::non_transactional(&cluster, &target.properties)?;
+    let mut consumer = cluster::consumer(&cluster, &target.properties)?;
+    cluster::warn_of_unknown(&target.properties);
     let count = producer.partition_count(&plan.topic).await?;
     consumer.assign((0..count).map(|index| TopicPartition::new(&plan.topic, index)))?;
     let partitions = consumer.assignment();

@@ -5,8 +5,8 @@ use std::io::Write;
 use anyhow::{Result, bail};
 use client::exception::Exception;
 use client::{Header, Record};
-use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::Tool;
+use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
 
 use crate::support::single_value::SingleValue;
@@ -56,7 +56,8 @@ const WORDS: [&str; 6] =
 /// The test to run.
 #[derive(Debug)]
 pub(super) struct Plan {
-    pub(super) servers: String,
+    /// The options that name the cluster.
+    pub(super) values: Values,
     pub(super) topic: String,
     pub(super) record_count: usize,
     pub(super) acks: String,
@@ -123,8 +124,8 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
         Ok(usize::try_from(number)?)
     };
     let header_rule = "non-negative integer or -1 for null header value";
+    text("bootstrap-server")?;
     Ok(Some(Plan {
-        servers: text("bootstrap-server")?,
         topic: text("topic")?,
         record_count: usize::try_from(number("num-records", 1, "positive integer")?)?,
         acks,
@@ -134,6 +135,7 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
         header_key_bytes: size("record-header-key-size")?,
         header_value_bytes: usize::try_from(number("record-header-size", -1, header_rule)?).ok(),
         header_count: size("num-headers")?,
+        values: parsed.values,
     }))
 }
 

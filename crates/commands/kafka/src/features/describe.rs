@@ -2,26 +2,21 @@
 //! the cluster.
 
 use anyhow::{Result, bail};
-use client::Properties;
 use client::admin::FeatureMetadata;
 use metadata::features::{METADATA_VERSION, MetadataVersion};
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
 /// Describes the features of any node, or of the one with this id.
-pub(super) fn run(
-    bootstrap: Bootstrap<'_>,
-    properties: &Properties,
-    node_id: Option<i32>,
-    out: &mut dyn Output,
-) -> Result<()> {
+pub(super) fn run(target: &Target, node_id: Option<i32>, out: &mut dyn Output) -> Result<()> {
     if let Some(id) = node_id.filter(|id| *id < 0) {
         bail!("Invalid node id {id}: must be non-negative.");
     }
     let first = FirstCall::new("describeFeatures");
     let features = runtime::run(async {
-        Ok(cluster::admin(bootstrap, properties, first).await?.describe_features(node_id).await?)
+        Ok(cluster::admin(target, first).await?.describe_features(node_id).await?)
     })?;
     Ok(out.table(&table(&features))?)
 }

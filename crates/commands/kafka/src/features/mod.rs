@@ -9,9 +9,8 @@ mod update;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
-use client::Properties;
 use process::runtime;
-use target::cluster::{self, Bootstrap};
+use target::Target;
 use terminal::arguments::argparse::Parsed;
 use terminal::arguments::{UsageError, Values};
 use terminal::call::Call;
@@ -52,28 +51,23 @@ fn execute(call: &Call, out: &mut dyn Output) -> Result<()> {
         "feature-dependencies" => return lookup::print_dependencies(values.all("feature"), out),
         _ => {}
     }
-    let Some(bootstrap) = Bootstrap::of(&values) else {
+    if !values.provides("bootstrap-server") && !values.has("bootstrap-controller") {
         bail!(
             "Command line error: You must specify either --bootstrap-controller or \
              --bootstrap-server.. Type --help for help."
         );
-    };
+    }
     let node_id = TOOL.integer(&call.program, (subcommand, &values), "node-id")?;
-    let properties = cluster::properties(values.last("command-config"), std::iter::empty())?;
+    let target = Target::of_options(&values)?;
     match subcommand {
-        "describe" => describe::run(bootstrap, &properties, node_id, out),
-        _ => change(subcommand, &values, (bootstrap, &properties), out),
+        "describe" => describe::run(&target, node_id, out),
+        _ => change(subcommand, &values, &target, out),
     }
 }
 
-fn change(
-    subcommand: &str,
-    values: &Values,
-    (bootstrap, properties): (Bootstrap<'_>, &Properties),
-    out: &mut dyn Output,
-) -> Result<()> {
+fn change(subcommand: &str, values: &Values, target: &Target, out: &mut dyn Output) -> Result<()> {
     let update = Update::parse(subcommand, values, out)?;
-    let outcomes = runtime::run(update.perform(bootstrap, properties))?;
+    let outcomes = runtime::run(update.perform(target))?;
     out.rows(update.objects(&outcomes), || update.report(&outcomes))?;
     match outcomes.values().filter(|outcome| outcome.is_err()).count() {
         0 => Ok(()),

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 use std::io::Write;
 
 use anyhow::{Result, anyhow, bail};
-use client::Properties;
 use client::admin::UpgradeType;
 use client::exception::Exception;
 use inspection::failure;
 use metadata::features::{FEATURES, METADATA_VERSION, release};
 use protocol::Collect;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::arguments::Values;
 use terminal::json_line::Object;
 
@@ -96,13 +96,9 @@ impl Update {
     ///
     /// # Errors
     /// When nobody can be asked; what the controller refuses is an outcome.
-    pub(super) async fn perform(
-        &self,
-        bootstrap: Bootstrap<'_>,
-        properties: &Properties,
-    ) -> Result<Outcomes> {
+    pub(super) async fn perform(&self, target: &Target) -> Result<Outcomes> {
         let first = FirstCall::new("updateFeatures");
-        let admin = match cluster::admin_with_controller(bootstrap, properties, first).await {
+        let admin = match cluster::admin_with_controller(target, first).await {
             Ok(admin) => admin,
             // Kafka's tool reports the exception for each feature.
             Err(error) => {

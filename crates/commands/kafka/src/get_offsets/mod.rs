@@ -14,7 +14,7 @@ use client::{Admin, Topic, TopicPartition};
 use inspection::listed_offsets;
 use process::runtime;
 use protocol::address::split_host_port;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::{Parsed, Tool, parse};
 use terminal::arguments::{OptionSpec, print_version};
 use terminal::call::Call;
@@ -85,7 +85,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn check_addresses(call: &Call, parsed: &Parsed) -> Result<()> {
-    let addresses = parsed.values.last("bootstrap-server").unwrap_or_default();
+    let Some(addresses) = parsed.values.last("bootstrap-server") else { return Ok(()) };
     let has_port = |address: &str| {
         let (_, port, _) = split_host_port(address);
         port.is_some_and(|port| !port.is_empty() && port.bytes().all(|byte| byte.is_ascii_digit()))
@@ -101,12 +101,11 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let filter = filter(parsed)?;
     let spec = offset_spec(parsed.single("time")?.unwrap_or("latest"))?;
     let exclude_internal = parsed.values.has("exclude-internal-topics");
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = parsed.command_config()?;
-    properties.set("client.id", CLIENT_ID);
+    let mut target = parsed.target()?;
+    target.properties.set("client.id", CLIENT_ID);
     runtime::run(async {
         let first = FirstCall::new("listTopics");
-        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let admin = cluster::admin(&target, first).await?;
         let known = admin.list_topics().await?;
         let partitions = partitions(&known, &filter, exclude_internal);
         if partitions.is_empty() {

@@ -12,7 +12,7 @@ use client::admin::{GroupListing, GroupType};
 use client::exception::Exception;
 use inspection::TOOL_TIMEOUT;
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, UsageError, Values, print_version};
 use terminal::call::Call;
@@ -72,7 +72,7 @@ fn read(call: &Call) -> Result<Parsed, UsageError> {
 }
 
 fn check(values: &Values) -> Result<(), String> {
-    if !values.has("bootstrap-server") {
+    if !values.provides("bootstrap-server") {
         return Err("Missing required option(s) [bootstrap-server]".to_owned());
     }
     if !values.has("list") {
@@ -108,11 +108,10 @@ fn filter(parsed: &Parsed) -> Result<Filter, Exception> {
 }
 
 fn list(parsed: &Parsed) -> Result<Vec<GroupListing>> {
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let properties = parsed.command_config()?;
+    let target = parsed.target()?;
     runtime::run(async {
         let first = FirstCall { name: "listGroups", timeout: Some(TOOL_TIMEOUT) };
-        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let admin = cluster::admin(&target, first).await?;
         Ok(admin.with_timeout(TOOL_TIMEOUT).list_groups(&[], &[]).await?)
     })
 }

@@ -16,7 +16,8 @@ use client::{Admin, TopicPartition};
 use inspection::{TOOL_TIMEOUT, failure};
 use process::runtime;
 use protocol::Collect;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -55,13 +56,13 @@ fn elect(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
         )?;
     }
     let file = old.or(parsed.single("command-config")?);
-    let mut properties = cluster::properties(file, std::iter::empty())?;
-    properties.set_default("default.api.timeout.ms", TOOL_TIMEOUT.as_millis().to_string());
-    properties.set_default("request.timeout.ms", (TOOL_TIMEOUT / 2).as_millis().to_string());
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
+    parsed.single("bootstrap-server")?;
+    let mut target = Target::of_tool(&parsed.values, file, [])?;
+    target.properties.set_default("default.api.timeout.ms", TOOL_TIMEOUT.as_millis().to_string());
+    target.properties.set_default("request.timeout.ms", (TOOL_TIMEOUT / 2).as_millis().to_string());
     let outcomes = runtime::run(async {
         let first = FirstCall::new("electLeaders");
-        let admin = cluster::admin(Bootstrap::Brokers(servers), &properties, first).await?;
+        let admin = cluster::admin(&target, first).await?;
         outcomes(&admin, kind, partitions).await
     });
     let outcomes = match outcomes {

@@ -43,7 +43,7 @@ const SCOPES: [&str; 3] = ["topic", "all-topic-partitions", "path-to-json-file"]
 
 /// The errors that Kafka's tool prints with its help; [`check`] has the others.
 pub(super) fn clash(values: &Values) -> Option<String> {
-    let is_complete = values.has("bootstrap-server") && values.has("election-type");
+    let is_complete = values.provides("bootstrap-server") && values.has("election-type");
     let clash = values.exclude("admin.config", &["command-config"]);
     clash.err().filter(|_| is_complete)
 }
@@ -53,7 +53,7 @@ pub(super) fn clash(values: &Values) -> Option<String> {
 /// # Errors
 /// When they do not, in the words of Kafka's tool.
 pub(super) fn check(parsed: &Parsed) -> Result<ElectionType> {
-    let has = |option: &str| parsed.values.has(option);
+    let has = |option: &str| parsed.values.provides(option);
     let required = ["bootstrap-server", "election-type"];
     let missing: Vec<&str> = required.into_iter().filter(|option| !has(option)).collect();
     if !missing.is_empty() {

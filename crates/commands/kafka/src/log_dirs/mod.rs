@@ -12,7 +12,7 @@ use client::Admin;
 use client::exception::Exception;
 use process::runtime;
 use protocol::Collect;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, print_version};
 use terminal::call::Call;
@@ -61,15 +61,14 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
-    let servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", CLIENT_ID);
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", CLIENT_ID);
     let topics = elements(parsed.single("topic-list")?).map(str::to_owned);
     let topics: BTreeSet<String> = topics.collect_set();
     let asked = broker_ids(parsed.single("broker-list")?)?;
     runtime::run(async {
-        let (servers, first) = (Bootstrap::Brokers(servers), FirstCall::new("listNodes"));
-        let cluster = cluster::administration(servers, &properties, first).await?;
+        let first = FirstCall::new("listNodes");
+        let cluster = cluster::administration(&target, first).await?;
         let is_named = !asked.is_empty();
         let mut ids = choose_brokers(asked, cluster.node_ids().await?)?;
         if !out.is_terminal() {

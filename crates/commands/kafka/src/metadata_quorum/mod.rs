@@ -10,11 +10,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Result, anyhow, bail};
-use client::{Admin, Properties};
+use client::Admin;
 use inspection::failure;
 use net::clock;
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::arguments::argparse::{Parsed, Subcommand, Tool};
 use terminal::arguments::{OptionSpec, Values, print_help};
 use terminal::call::Call;
@@ -105,12 +106,10 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let controller_id = TOOL.integer(&call.program, (subcommand, &values), "controller-id")?;
     let outcome = settings(&values).and_then(|settings| {
-        let properties = Properties::from_iter(settings.clone());
-        let bootstrap = Bootstrap::of(&values).unwrap_or(Bootstrap::Brokers(""));
+        let file = (values.last("command-config"), settings.clone());
+        let target = Target::of_settings(&values, file, [])?;
         match (subcommand, controller_id) {
-            ("remove-controller", Some(id)) => {
-                remove_controller(id, &values, (bootstrap, &properties), out)
-            }
+            ("remove-controller", Some(id)) => remove_controller(id, &values, &target, out),
             ("add-controller", _) => {
                 if !values.has("command-config") {
                     bail!(
@@ -120,12 +119,12 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
                 }
                 // The keys of a node mean nothing to a client.
                 for name in settings.keys() {
-                    properties.get(name);
+                    target.properties.get(name);
                 }
                 let controller = Controller::of(&settings)?;
-                add_controller(&controller, &values, (bootstrap, &properties), out)
+                add_controller(&controller, &values, &target, out)
             }
-            _ => describe(&values, (bootstrap, &properties), out),
+            _ => describe(&values, &target, out),
         }
     });
     outcome::report_outcome(outcome, outcome::exception_of)
@@ -134,18 +133,14 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 fn settings(values: &Values) -> Result<BTreeMap<String, String>> {
     match values.last("command-config") {
         None => Ok(BTreeMap::new()),
-        Some(path) if !Path::new(path).exists() && cluster::stand_in::of(path).is_none() => {
+        Some(path) if !Path::new(path).exists() => {
             bail!("Properties file {path} does not exists!")
         }
         Some(path) => cluster::with_values_of_providers(cluster::file(path)?),
     }
 }
 
-fn describe(
-    values: &Values,
-    (bootstrap, properties): (Bootstrap<'_>, &Properties),
-    out: &mut dyn Output,
-) -> Result<()> {
+fn describe(values: &Values, target: &Target, out: &mut dyn Output) -> Result<()> {
     let is_relative = values.has("human-readable");
     match (values.has("status"), values.has("replication")) {
         (true, true) => bail!(
@@ -158,12 +153,12 @@ fn describe(
             bail!("The option --human-readable is only supported along with --replication")
         }
         (true, false) => {
-            let quorum = runtime::run(Quorum::describe(bootstrap, properties))?;
+            let quorum = runtime::run(Quorum::describe(target))?;
             let (row, text) = (quorum.status_object()?, quorum.status()?);
             out.rows([row], || text)?;
         }
         (false, true) => {
-            let quorum = runtime::run(Quorum::describe(bootstrap, properties))?;
+            let quorum = runtime::run(Quorum::describe(target))?;
             out.table(&quorum.replication(is_relative.then(clock::wall_ms))?)?;
         }
     }
@@ -173,13 +168,13 @@ fn describe(
 fn add_controller(
     controller: &Controller,
     values: &Values,
-    (bootstrap, properties): (Bootstrap<'_>, &Properties),
+    target: &Target,
     out: &mut dyn Write,
 ) -> Result<()> {
     let is_dry_run = values.has("dry-run");
     if !is_dry_run {
         let Controller { id, directory_id, endpoints } = controller;
-        change("addRaftVoter", (bootstrap, properties), async |admin| {
+        change("addRaftVoter", target, async |admin| {
             admin.add_raft_voter(*id, *directory_id, endpoints).await
         })?;
     }
@@ -188,12 +183,7 @@ fn add_controller(
     Ok(())
 }
 
-fn remove_controller(
-    id: i32,
-    values: &Values,
-    (bootstrap, properties): (Bootstrap<'_>, &Properties),
-    out: &mut dyn Write,
-) -> Result<()> {
+fn remove_controller(id: i32, values: &Values, target: &Target, out: &mut dyn Write) -> Result<()> {
     if id < 0 {
         bail!("Invalid negative --controller-id: {id}");
     }
@@ -204,7 +194,7 @@ fn remove_controller(
     };
     let (is_dry_run, unregisters) = (values.has("dry-run"), values.has("unregister"));
     let remove = async |admin: &Admin| admin.remove_raft_voter(id, directory_id).await;
-    if !is_dry_run && let Err(error) = change("removeRaftVoter", (bootstrap, properties), remove) {
+    if !is_dry_run && let Err(error) = change("removeRaftVoter", target, remove) {
         let is_no_voter = failure::find_exception(&error).is_some_and(|exception| {
             matches!(exception.class, "VoterNotFoundException" | "UnsupportedVersionException")
         });
@@ -220,7 +210,7 @@ fn remove_controller(
     }
     if !is_dry_run {
         let unregister = async |admin: &Admin| admin.unregister_controller(id).await;
-        change("unregisterController", (bootstrap, properties), unregister)
+        change("unregisterController", target, unregister)
             .map_err(|error| still_registered("unregister controller", id, &error))?;
     }
     let done = if is_dry_run { "DRY RUN of unregistering" } else { "Unregistered" };
@@ -230,12 +220,12 @@ fn remove_controller(
 /// Connects, and makes the call of this name.
 fn change(
     name: &'static str,
-    (bootstrap, properties): (Bootstrap<'_>, &Properties),
+    target: &Target,
     call: impl AsyncFnOnce(&Admin) -> client::Result<()>,
 ) -> Result<()> {
     runtime::run(async {
         let first = FirstCall::new(name);
-        Ok(call(&cluster::admin_with_controller(bootstrap, properties, first).await?).await?)
+        Ok(call(&cluster::admin_with_controller(target, first).await?).await?)
     })
 }
 

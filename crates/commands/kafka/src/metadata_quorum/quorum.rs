@@ -7,10 +7,10 @@ mod text;
 use std::collections::BTreeMap;
 
 use anyhow::{Context, Result};
-use client::Properties;
 use client::admin::QuorumReplica as Replica;
 use protocol::Collect;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 
 /// The quorum of the metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -37,12 +37,9 @@ impl Quorum {
     ///
     /// # Errors
     /// When the cluster rejects the request or does not respond.
-    pub(super) async fn describe(
-        bootstrap: Bootstrap<'_>,
-        properties: &Properties,
-    ) -> Result<Self> {
+    pub(super) async fn describe(target: &Target) -> Result<Self> {
         let first = FirstCall::new("describeMetadataQuorum");
-        let admin = cluster::admin_with_controller(bootstrap, properties, first).await?;
+        let admin = cluster::admin_with_controller(target, first).await?;
         let cluster_id = admin.describe_cluster().await?.cluster_id;
         let info = admin.describe_metadata_quorum().await?;
         let endpoints = info.endpoints.iter();

@@ -23,7 +23,7 @@ use net::clock;
 use process::runtime;
 use protocol::random::SplitMix64;
 use protocol::sync::lock;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::{Progress, Style, Unit};
@@ -50,8 +50,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let refuse = |message: String| anyhow!(TOOL.refusal(&call.program, &message));
     let plan = Plan::of(&values).map_err(refuse)?;
-    let (mut properties, payloads) = options::prepare(&values, &plan, out)?;
-    let outcome = runtime::run_beside(produce(plan, &mut properties, payloads, out));
+    let (mut target, payloads) = options::prepare(&values, &plan, out)?;
+    let outcome = runtime::run_beside(produce(plan, &mut target, payloads, out));
     outcome::report_outcome(outcome, outcome::exception_of)
 }
 
@@ -127,29 +127,28 @@ impl Arrivals {
 
 async fn produce(
     plan: Plan,
-    properties: &mut Properties,
+    target: &mut Target,
     mut payloads: payloads::Payloads,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let servers = properties.get("bootstrap.servers").unwrap_or_default().to_owned();
-    properties.set_default("client.id", CLIENT_ID);
-    let is_transactional = properties.get("transactional.id").is_some();
+    target.properties.set_default("client.id", CLIENT_ID);
+    let is_transactional = target.properties.get("transactional.id").is_some();
     if is_transactional {
-        require_idempotence(properties);
+        require_idempotence(&mut target.properties);
     }
     // Without a broker, Kafka's tool continues with the next record, and ends successfully.
-    let cluster = producing::connect(&servers, properties, &plan.topic).await?;
+    let cluster = producing::connect(target, &plan.topic).await?;
     cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
     let all = Stats::new(plan.record_count, plan.reporting_interval_ms, false, clock::wall_ms());
     let totals = Arc::new(Mutex::new(Totals { progress: None, all, steady: None }));
     let arrivals =
         Arc::new(Arrivals { totals: Arc::clone(&totals), is_json: out.objects().is_some() });
-    let producer = producing::producer(&cluster, properties)?;
+    let producer = producing::producer(&cluster, &target.properties)?;
     if is_transactional {
         producer.init_transactions().await?;
     }
     let sender = Sender { cluster, producer, is_transactional };
-    cluster::warn_of_unknown(properties);
+    cluster::warn_of_unknown(&target.properties);
     if plan.warmup_count > 0 {
         writeln!(
             out,
@@ -171,7 +170,7 @@ async fn produce(
     sender.producer.flush().await?;
     print_totals(&totals, out)?;
     if plan.with_metrics {
-        let client_id = properties.get("client.id").unwrap_or(CLIENT_ID);
+        let client_id = target.properties.get("client.id").unwrap_or(CLIENT_ID);
         metrics_table::print(&sender.producer.metrics().list(), client_id, out)?;
     }
     sender.producer.close().await?;

@@ -4,9 +4,8 @@ use std::io::Write;
 use std::path::Path;
 
 use anyhow::{Result, anyhow, bail};
-use client::Properties;
 use protocol::random::SplitMix64;
-use target::cluster;
+use target::Target;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
 
@@ -182,7 +181,7 @@ fn check_properties(values: &Values) -> Result<(), String> {
         "producer.config",
         "command-config",
     ];
-    if !sources.iter().any(|source| values.has(source)) {
+    if !sources.iter().any(|source| values.provides(source)) {
         return Err("At least one of --bootstrap-server, --command-property, --producer-props, \
                     --producer.config or --command-config must be specified."
             .to_owned());
@@ -205,7 +204,7 @@ pub(super) fn prepare(
     values: &Values,
     plan: &Plan,
     out: &mut dyn Write,
-) -> Result<(Properties, Payloads)> {
+) -> Result<(Target, Payloads)> {
     let payloads = payloads(values, plan, out)?;
     let mut properties_given = "command-property";
     let mut file_given = "command-config";
@@ -229,25 +228,23 @@ pub(super) fn prepare(
     if let Some(bad) = pairs.iter().find(|pair| !is_pair(pair)) {
         bail!("Invalid property: {bad}");
     }
-    let mut properties = cluster::properties(values.last(file_given), pairs.into_iter())?;
-    properties.set_default("client.id", CLIENT_ID);
+    let mut target = Target::of_tool(values, values.last(file_given), pairs)?;
+    target.properties.set_default("client.id", CLIENT_ID);
     // Kafka's producers always let the broker create their topic.
-    properties.set("allow.auto.create.topics", "true");
-    if let Some(servers) = values.last("bootstrap-server") {
-        properties.set("bootstrap.servers", servers);
-    }
-    if properties.get("bootstrap.servers").is_none_or(str::is_empty) {
+    target.properties.set("allow.auto.create.topics", "true");
+    target.default_to_properties();
+    if target.servers().is_empty() {
         let message = "Missing required configuration \"bootstrap.servers\" which has no default \
                        value.";
         return Err(anyhow!(message));
     }
     if let Some(id) = values.last("transactional-id") {
-        properties.set("transactional.id", id);
+        target.properties.set("transactional.id", id);
     } else if plan.with_transactions {
         let id = random::Random::uuid();
-        properties.set_default("transactional.id", format!("performance-producer-{id}"));
+        target.properties.set_default("transactional.id", format!("performance-producer-{id}"));
     }
-    Ok((properties, payloads))
+    Ok((target, payloads))
 }
 
 fn payloads(values: &Values, plan: &Plan, out: &mut dyn Write) -> Result<Payloads> {

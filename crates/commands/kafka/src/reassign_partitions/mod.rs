@@ -31,7 +31,7 @@ use balancer::reassignment::throttles;
 use inspection::administration::Administration;
 use inspection::{Destination, Transfer};
 use process::runtime;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::cluster::{self, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -88,9 +88,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
     let task = Task::of(action, parsed)?;
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", CLIENT_ID);
-    let bootstrap = Bootstrap::of(&parsed.values).unwrap_or(Bootstrap::Brokers(""));
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", CLIENT_ID);
     let keeps_throttles = parsed.values.has("preserve-throttles");
     let waits = parsed.values.has("wait");
     runtime::run(async {
@@ -98,7 +97,7 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
             Task::Generate(_) => "describeTopics",
             _ => "listPartitionReassignments",
         });
-        let cluster = cluster::administration(bootstrap, &properties, first).await?;
+        let cluster = cluster::administration(&target, first).await?;
         match task {
             Task::Generate(wanted) => wanted.run(&cluster, out).await,
             Task::Execute(execution) => execution.run(&cluster, out).await,

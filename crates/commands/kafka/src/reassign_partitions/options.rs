@@ -188,7 +188,7 @@ fn action(parsed: &Parsed) -> Result<Action, String> {
         let actions = actions[..KAFKA_ACTION_COUNT].join(", ");
         return Err(format!("Command must include exactly one action: {actions}"));
     };
-    match ["bootstrap-server", "bootstrap-controller"].map(|option| values.has(option)) {
+    match ["bootstrap-server", "bootstrap-controller"].map(|option| values.provides(option)) {
         [true, true] => {
             let both = "--bootstrap-server and --bootstrap-controller";
             return Err(format!("Please don't specify both {both}"));
@@ -206,7 +206,7 @@ fn action(parsed: &Parsed) -> Result<Action, String> {
     let goes_with = |option: &str| {
         let permitted = action.permitted_options().iter().chain(required);
         option == name
-            || option == "command-config"
+            || ["command-config", "profile"].contains(&option)
             || permitted.into_iter().any(|it| *it == option)
     };
     match values.in_order().find(|(option, _)| !goes_with(option)) {

@@ -14,7 +14,10 @@ mod settings;
 #[cfg(feature = "schemas")]
 mod subjects;
 
+use anyhow::Result;
 use client::{ConsumerRecord, Properties};
+use target::Target;
+use target::profiles::is_connection_key;
 
 #[cfg(not(feature = "schemas"))]
 pub use omitted::{Decoder, Encoder, GivenSchema, Subjects, is_registry_failure};
@@ -80,6 +83,23 @@ pub(crate) fn class_of(format: Format, kind: &str) -> String {
 pub(crate) fn format_of(class: &str, kind: &str) -> Option<Format> {
     let formats = [Format::Avro, Format::Json, Format::Protobuf];
     formats.into_iter().find(|format| class_of(*format, kind) == class)
+}
+
+/// Adds the registry of a profile to the properties of a formatter or a reader.
+pub(crate) fn with_registry(mut properties: Properties, target: &Target) -> Result<Properties> {
+    let Some(settings) = target.registry_settings() else { return Ok(properties) };
+    let names = properties.names();
+    // A profile's credentials are only for the profile's own registry.
+    let has_url = names.iter().any(|name| name.ends_with("schema.registry.url"));
+    let names = names.into_iter().filter(|name| is_connection_key(name));
+    let given = names.map(|name| (name, properties.get(name).unwrap_or_default()));
+    target.check_settings("the command line", given)?;
+    for (name, value) in settings.into_iter().filter(|_| !has_url) {
+        properties.set_default(&name, value);
+        // A format without schemas must not report the setting as unknown.
+        properties.get(&name);
+    }
+    Ok(properties)
 }
 
 pub(crate) fn is_deserializer(class: &str) -> bool {

@@ -2,7 +2,6 @@
 
 use client::Properties;
 use security::ConfigMap;
-use target::profiles::{Profile, chosen};
 
 /// The default of Confluent's scripts.
 const URL: &str = "http://localhost:8081";
@@ -11,10 +10,6 @@ const URL: &str = "http://localhost:8081";
 pub(super) fn settings(properties: &Properties, prefix: &str) -> ConfigMap {
     let mut settings = ConfigMap::from_iter([("schema.registry.url", URL)]);
     let all = properties.names();
-    // A profile's credentials are only for the profile's own registry.
-    if !all.iter().any(|name| name.ends_with("schema.registry.url")) {
-        settings.extend(chosen::get().map(Profile::registry_settings).unwrap_or_default());
-    }
     for prefix in ["", prefix] {
         for name in &all {
             if let Some(key) = name.strip_prefix(prefix).filter(|key| schema::is_setting(key)) {

@@ -64,8 +64,8 @@ async fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<ExitCode> {
             return change::reset_offsets(admin, group, values, out).await;
         }
         if values.has(RESEND) {
-            let (servers, properties) = typed_groups::connection(parsed)?;
-            let cluster = cluster::connect(servers, &properties).await?;
+            let target = typed_groups::connection(parsed)?;
+            let cluster = cluster::connect(&target).await?;
             let mode = (values.has("execute"), consumer_groups::timeout(parsed)?);
             return resend::run((&cluster, &admin), group, mode, out).await;
         }

@@ -17,7 +17,8 @@ use anyhow::Result;
 use inspection::topic_owner::topics_of_others;
 use process::runtime;
 use protocol::Collect;
-use target::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
 use terminal::arguments::print_version;
 use terminal::call::Call;
 use terminal::output::Output;
@@ -52,11 +53,12 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 /// Resets the application. A missing input topic fails the command, but does not stop it.
 async fn reset(options: &Options<'_>, out: &mut dyn Output) -> Result<ExitCode> {
-    let mut properties = cluster::properties(options.config_file, std::iter::empty())?;
-    properties.set_default("client.id", ADMIN_CLIENT_ID);
-    let offset_reset = properties.get("auto.offset.reset").unwrap_or("latest").to_owned();
+    let mut target = Target::of_tool(options.values, options.config_file, [])?;
+    target.default_to("localhost:9092");
+    target.properties.set_default("client.id", ADMIN_CLIENT_ID);
+    let offset_reset = target.properties.get("auto.offset.reset").unwrap_or("latest").to_owned();
     let first = FirstCall::new("describeConsumerGroups(api=FIND_COORDINATOR)");
-    let admin = cluster::admin(Bootstrap::Brokers(options.servers), &properties, first).await?;
+    let admin = cluster::admin(&target, first).await?;
     members::ensure_inactive(&admin, options, out).await?;
     let topics = admin.list_topics().await?;
     let topics: BTreeSet<&str> =

@@ -1,7 +1,7 @@
 //! The options of the tool, checked before any request is sent.
 
-use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::{Parsed, Tool};
+use terminal::arguments::{OptionSpec, Values};
 
 use crate::consumer_groups::{ago_ms, moment_ms};
 use crate::support::reset_options;
@@ -70,7 +70,7 @@ const SCENARIOS: [&str; 7] = [
 #[derive(Debug)]
 pub(super) struct Options<'a> {
     pub(super) application_id: &'a str,
-    pub(super) servers: &'a str,
+    pub(super) values: &'a Values,
     pub(super) config_file: Option<&'a str>,
     pub(super) input_topics: Vec<&'a str>,
     pub(super) intermediate_topics: Vec<&'a str>,
@@ -107,9 +107,10 @@ impl<'a> Options<'a> {
         if values.has("internal-topics") && internal_topics.is_empty() {
             return Err("option internal-topics requires an argument".to_owned());
         }
+        single(parsed, "bootstrap-server")?;
         Ok(Self {
             application_id,
-            servers: single(parsed, "bootstrap-server")?.unwrap_or("localhost:9092"),
+            values,
             config_file: single(parsed, values.current("command-config", "config-file"))?,
             input_topics: list(parsed, "input-topics"),
             intermediate_topics: list(parsed, "intermediate-topics"),

@@ -4,7 +4,7 @@ use anyhow::Result;
 use client::exception::Exception;
 use client::producer::{self, Producer};
 use client::{Cluster, ErrorKind, Properties, PropertyError};
-use target::cluster;
+use target::{Target, cluster};
 use tokio::time::Instant;
 
 /// Waits for a broker for as long as a record may wait (`max.block.ms`).
@@ -12,10 +12,10 @@ use tokio::time::Instant;
 /// # Errors
 /// When a property is invalid or a broker rejects the connection. After the timeout, the error is
 /// the [`Exception`] of a record for `topic`.
-pub async fn connect(servers: &str, properties: &Properties, topic: &str) -> Result<Cluster> {
-    let block_max = producer::block_max(properties)?;
+pub async fn connect(target: &Target, topic: &str) -> Result<Cluster> {
+    let block_max = producer::block_max(&target.properties)?;
     let deadline = Some(Instant::now() + block_max);
-    let connected = cluster::connect_until(servers, properties, deadline).await;
+    let connected = cluster::connect_until(target, deadline).await;
     connected.map_err(|error| {
         let timed_out = Exception::no_metadata(topic, block_max);
         if cluster::is_retriable(&error) { timed_out.into() } else { error }

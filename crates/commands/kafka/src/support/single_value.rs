@@ -2,9 +2,8 @@
 
 use std::str::FromStr;
 
-use client::Properties;
 use client::exception::Exception;
-use target::cluster;
+use target::Target;
 use terminal::arguments::jopt::Parsed;
 
 /// Arguments whose values are checked when they are read.
@@ -29,13 +28,19 @@ pub trait SingleValue {
         self.single(long)?.map(parse).transpose()
     }
 
-    /// The properties in the file of `--command-config`, which may be given once.
-    fn command_config(&self) -> anyhow::Result<Properties> {
-        cluster::properties(self.single("command-config")?, std::iter::empty())
-    }
+    /// The cluster of `--bootstrap-server` and `--command-config`, which may be given once.
+    ///
+    /// # Errors
+    /// When one was given several times, or as [`Target::of_options`].
+    fn target(&self) -> anyhow::Result<Target>;
 }
 
 impl SingleValue for Parsed {
+    fn target(&self) -> anyhow::Result<Target> {
+        self.single("bootstrap-server")?;
+        Target::of_tool(&self.values, self.single("command-config")?, [])
+    }
+
     fn single(&self, long: &str) -> Result<Option<&str>, Exception> {
         let mut values = self.values.all(long);
         let value = values.next();

@@ -16,12 +16,13 @@ use std::process::ExitCode;
 use std::sync::Arc;
 
 use anyhow::{Result, bail};
+use client::Topic;
 use client::exception::Exception;
-use client::{Properties, Topic};
 use inspection::failure;
 use process::runtime;
 use protocol::Uuid;
-use target::cluster::{self, ADMIN_CLIENT_ID, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, ADMIN_CLIENT_ID, FirstCall};
 use terminal::arguments::jopt::Parsed;
 use terminal::arguments::print_version;
 use terminal::call::Call;
@@ -77,25 +78,18 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
              topicId is not Uuid.ZERO_UUID"
         )?;
     }
-    let bootstrap_servers = parsed.single("bootstrap-server")?.unwrap_or_default();
-    let mut properties = parsed.command_config()?;
-    properties.set_default("client.id", ADMIN_CLIENT_ID);
-    let outcome = execute(&parsed, bootstrap_servers, &properties, out);
+    let mut target = parsed.target()?;
+    target.properties.set_default("client.id", ADMIN_CLIENT_ID);
+    let outcome = execute(&parsed, &target, out);
     outcome::print_outcome(outcome, "topic", out)
 }
 
-fn execute(
-    parsed: &Parsed,
-    bootstrap_servers: &str,
-    properties: &Properties,
-    out: &mut dyn Output,
-) -> Result<()> {
+fn execute(parsed: &Parsed, target: &Target, out: &mut dyn Output) -> Result<()> {
     let action = Action::of(parsed)?;
     let selection = Selection::of(parsed)?;
     runtime::run(async {
         let first = FirstCall::new(action.first_call());
-        let admin =
-            cluster::admin(Bootstrap::Brokers(bootstrap_servers), properties, first).await?;
+        let admin = cluster::admin(target, first).await?;
         let known = match action {
             // Creating a topic does not need the list of topics, which may be long.
             Action::Create(_) => Vec::new(),

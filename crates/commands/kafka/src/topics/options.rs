@@ -120,7 +120,7 @@ fn contradiction(values: &Values) -> Option<String> {
                 .to_owned(),
         );
     };
-    if !has("bootstrap-server") {
+    if !values.provides("bootstrap-server") {
         return Some("--bootstrap-server must be specified".to_owned());
     }
     if action == "describe" && has("if-exists") && !has("topic") && !has("topic-id") {
@@ -138,11 +138,13 @@ fn contradiction(values: &Values) -> Option<String> {
     }
     if action == "alter" && has("replication-factor") {
         let value = |long| quote(values.last(long).unwrap_or_default());
+        let sources = ["profile", "bootstrap-server", "command-config"];
+        let connection = sources.into_iter().find(|option| values.has(option)).unwrap_or_default();
         return Some(format!(
-            "{}. To change the replication factor: klamm reassign-partitions --bootstrap-server \
+            "{}. To change the replication factor: klamm reassign-partitions --{connection} \
              {} --topic {} --replication-factor {} --wait",
             clash("replication-factor", action),
-            value("bootstrap-server"),
+            value(connection),
             value("topic"),
             value("replication-factor")
         ));

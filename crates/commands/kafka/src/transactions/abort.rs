@@ -1,8 +1,9 @@
 //! `abort`: ends a transaction in one partition, whether or not its coordinator knows of it.
 
 use anyhow::{Result, anyhow, bail};
+use client::TopicPartition;
 use client::admin::{ActiveProducer, OpenTransaction};
-use client::{Properties, TopicPartition};
+use target::Target;
 
 use super::{connect, failed, producers_of};
 
@@ -54,15 +55,15 @@ impl Abort {
     ///
     /// # Errors
     /// When there is none, or the cluster refuses.
-    pub(super) async fn execute(self, servers: &str, properties: &Properties) -> Result<()> {
+    pub(super) async fn execute(self, target: &Target) -> Result<()> {
         let (connected, transaction) = match self {
             Self::Of(transaction) => {
-                (connect(servers, properties, "abortTransaction(api=METADATA)").await, transaction)
+                (connect(target, "abortTransaction(api=METADATA)").await, transaction)
             }
             Self::At { partition, start_offset } => {
                 let found = async {
                     let first = "describeProducers(api=METADATA)";
-                    let admin = connect(servers, properties, first).await?;
+                    let admin = connect(target, first).await?;
                     let producers = producers_of(&admin, &partition, None).await?;
                     anyhow::Ok((admin, producers))
                 };

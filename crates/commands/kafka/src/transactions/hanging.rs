@@ -9,10 +9,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{Context, Result, bail};
 use client::admin::{ActiveProducer, DescribedTransaction, TopicDescription, TransactionFilter};
 use client::probe::Probe;
-use client::{Admin, Properties, TopicPartition};
+use client::{Admin, TopicPartition};
 use inspection::{SILENCE, collected, require_all_ids};
 use java::text::optional;
 use protocol::{Collect, ErrorCode};
+use target::Target;
 
 use super::{connect, failed};
 
@@ -73,18 +74,13 @@ impl Search {
     ///
     /// # Errors
     /// When the cluster refuses or does not answer.
-    pub(super) async fn execute(
-        self,
-        servers: &str,
-        properties: &Properties,
-        now_ms: i64,
-    ) -> Result<Vec<Candidate>> {
+    pub(super) async fn execute(self, target: &Target, now_ms: i64) -> Result<Vec<Candidate>> {
         let first = match (&self.topic, self.index) {
             (None, _) => "listTopics",
             (Some(_), None) => "listNodes",
             (Some(_), Some(_)) => "describeProducers(api=METADATA)",
         };
-        let admin = connect(servers, properties, first).await;
+        let admin = connect(target, first).await;
         let admin = admin.map_err(|error| match (&self.topic, self.index) {
             (None, _) => failed("Failed to list topics", &error),
             (Some(_), None) => failed("Failed to describe 1 topics", &error),

@@ -14,12 +14,13 @@ use std::process::ExitCode;
 
 use anyhow::{Result, anyhow};
 use client::admin::{ActiveProducer, DescribedTransaction, TransactionFilter};
-use client::{Admin, ErrorKind, Properties, TopicPartition};
+use client::{Admin, ErrorKind, TopicPartition};
 use inspection::failure;
 use net::clock;
 use process::runtime;
 use protocol::ErrorCode;
-use target::cluster::{self, Bootstrap, FirstCall};
+use target::Target;
+use target::cluster::{self, FirstCall};
 use terminal::arguments::argparse::Parsed;
 use terminal::arguments::{UsageError, Values, print_help};
 use terminal::call::Call;
@@ -53,11 +54,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let action = Action::read(&call.program, subcommand, &values)?;
     let outcome = action.and_then(|action| {
-        let properties = cluster::properties(values.last("command-config"), std::iter::empty());
-        let properties =
-            properties.map_err(|error| failed("Failed to load admin client properties", &error))?;
-        let servers = values.last("bootstrap-server").unwrap_or_default();
-        runtime::run(action.execute(servers, &properties, out))
+        let target = Target::of_options(&values)
+            .map_err(|error| failed("Failed to load admin client properties", &error))?;
+        runtime::run(action.execute(&target, out))
     });
     outcome::report_outcome(outcome, failure::words_of)
 }
@@ -107,17 +106,11 @@ impl Action {
         }))
     }
 
-    async fn execute(
-        self,
-        servers: &str,
-        properties: &Properties,
-        out: &mut dyn Output,
-    ) -> Result<()> {
+    async fn execute(self, target: &Target, out: &mut dyn Output) -> Result<()> {
         match self {
             Self::List(filter) => {
                 let listed = async {
-                    let admin =
-                        connect(servers, properties, "listTransactions(api=METADATA)").await?;
+                    let admin = connect(target, "listTransactions(api=METADATA)").await?;
                     anyhow::Ok(admin.list_transactions(&filter).await?)
                 };
                 let listed = listed.await;
@@ -128,7 +121,7 @@ impl Action {
             Self::Describe { id } => {
                 let described = async {
                     let first = "describeTransactions(api=FIND_COORDINATOR)";
-                    let admin = connect(servers, properties, first).await?;
+                    let admin = connect(target, first).await?;
                     anyhow::Ok(describe(&admin, &id).await?)
                 };
                 let described = described.await.map_err(|error| {
@@ -143,7 +136,7 @@ impl Action {
                         Some(_) => "describeProducers(api=DESCRIBE_PRODUCERS)",
                         None => "describeProducers(api=METADATA)",
                     };
-                    let admin = connect(servers, properties, first).await?;
+                    let admin = connect(target, first).await?;
                     producers_of(&admin, &partition, broker_id).await
                 };
                 let described = described.await.map_err(|error| {
@@ -154,16 +147,15 @@ impl Action {
                 })?;
                 out.table(&tables::producers(&described))?;
             }
-            Self::Abort(abort) => abort.execute(servers, properties).await?,
+            Self::Abort(abort) => abort.execute(target).await?,
             Self::FindHanging(search) => {
                 let now_ms = clock::wall_ms();
-                let found = search.execute(servers, properties, now_ms).await?;
+                let found = search.execute(target, now_ms).await?;
                 out.table(&tables::hanging(&found, now_ms))?;
             }
             Self::Terminate { id } => {
                 let terminated = async {
-                    let admin =
-                        connect(servers, properties, "fenceProducer(api=FIND_COORDINATOR)").await?;
+                    let admin = connect(target, "fenceProducer(api=FIND_COORDINATOR)").await?;
                     terminate(&admin, &id).await
                 };
                 terminated.await.map_err(|error| {
@@ -175,8 +167,8 @@ impl Action {
     }
 }
 
-async fn connect(servers: &str, properties: &Properties, first: &'static str) -> Result<Admin> {
-    cluster::admin(Bootstrap::Brokers(servers), properties, FirstCall::new(first)).await
+async fn connect(target: &Target, first: &'static str) -> Result<Admin> {
+    cluster::admin(target, FirstCall::new(first)).await
 }
 
 async fn describe(admin: &Admin, id: &str) -> client::Result<DescribedTransaction> {

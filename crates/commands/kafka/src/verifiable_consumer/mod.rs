@@ -19,10 +19,10 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use client::consumer::{Rebalance, RebalanceListener};
 use client::exception::Exception;
-use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, ErrorKind, Properties, TopicPartition};
+use client::{Cluster, Consumer, ConsumerRecord, ErrorCode, ErrorKind, TopicPartition};
 use process::runtime;
 use protocol::Collect;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::call::Call;
 use terminal::output::Output;
 use tokio::task::yield_now;
@@ -48,16 +48,16 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let refuse = |message: String| anyhow!(TOOL.refusal(&call.program, &message));
     let plan = Plan::of(&values).map_err(refuse)?;
-    let properties = options::properties(&values, &plan)?;
-    runtime::run_beside(consume(&plan, &properties))
+    let target = options::target(&values, &plan)?;
+    runtime::run_beside(consume(&plan, &target))
 }
 
-async fn consume(plan: &Plan, properties: &Properties) -> Result<ExitCode> {
+async fn consume(plan: &Plan, target: &Target) -> Result<ExitCode> {
     let mut shutdown = Shutdown::new(plan.close_timeout)?;
     print(&events::plain("startup_complete"))?;
-    if let Some(cluster) = shutdown.until_signal(connect(plan, properties)).await? {
-        let mut consumer = cluster::consumer(&cluster?, properties)?;
-        cluster::warn_of_unknown(properties);
+    if let Some(cluster) = shutdown.until_signal(connect(plan, target)).await? {
+        let mut consumer = cluster::consumer(&cluster?, &target.properties)?;
+        cluster::warn_of_unknown(&target.properties);
         let outcome = read(plan, &mut consumer, &mut shutdown).await;
         let closed = shutdown.finish(consumer.close()).await?;
         if let Some(Err(error)) = closed.or_else(|| plan.is_auto_commit.then(unfinished_commit)) {
@@ -83,9 +83,8 @@ fn log_failure(outcome: Result<()>) -> Result<()> {
     }
 }
 
-async fn connect(plan: &Plan, properties: &Properties) -> Result<Cluster> {
-    let servers = properties.get("bootstrap.servers").unwrap_or_default();
-    let cluster = cluster::connect_until(servers, properties, None).await?;
+async fn connect(plan: &Plan, target: &Target) -> Result<Cluster> {
+    let cluster = cluster::connect_until(target, None).await?;
     cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
     Ok(cluster)
 }

@@ -3,8 +3,7 @@
 use std::time::Duration;
 
 use anyhow::Result;
-use client::Properties;
-use target::cluster;
+use target::Target;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
 
@@ -104,43 +103,44 @@ impl Plan {
 ///
 /// # Errors
 /// When the file cannot be read.
-pub(super) fn properties(values: &Values, plan: &Plan) -> Result<Properties> {
+pub(super) fn target(values: &Values, plan: &Plan) -> Result<Target> {
     let file = values.current("command-config", "consumer.config");
-    let mut properties = cluster::properties(values.last(file), std::iter::empty())?;
+    let mut target = Target::of_tool(values, values.last(file), [])?;
     let protocol = values.last("group-protocol").unwrap_or("classic");
     if protocol.eq_ignore_ascii_case("consumer") {
-        properties.set("group.protocol", protocol);
+        target.properties.set("group.protocol", protocol);
         if let Some(assignor) = values.last("group-remote-assignor") {
-            properties.set("group.remote.assignor", assignor);
+            target.properties.set("group.remote.assignor", assignor);
         }
     } else {
         let strategy = values.last("assignment-strategy");
         let strategy = strategy.unwrap_or(RANGE_ASSIGNOR);
-        properties.set("partition.assignment.strategy", strategy);
+        target.properties.set("partition.assignment.strategy", strategy);
         if let Some(timeout) = plan.session_timeout_ms {
-            properties.set("session.timeout.ms", timeout.to_string());
+            target.properties.set("session.timeout.ms", timeout.to_string());
         }
     }
     let mut copy = |option, name: &str| {
         if let Some(value) = values.last(option) {
-            properties.set(name, value);
+            target.properties.set(name, value);
         }
     };
-    copy("bootstrap-server", "bootstrap.servers");
     copy("group-id", "group.id");
     copy("group-instance-id", "group.instance.id");
     let group = values.last("group-id").unwrap_or_default();
     // The client id of Kafka's consumer, which descriptions of groups show.
-    properties.set_default("client.id", format!("consumer-{group}-1"));
-    properties.set("enable.auto.commit", plan.is_auto_commit.to_string());
+    target.properties.set_default("client.id", format!("consumer-{group}-1"));
+    target.properties.set("enable.auto.commit", plan.is_auto_commit.to_string());
     let reset = values.last("reset-policy").unwrap_or("earliest");
-    properties.set("auto.offset.reset", reset);
-    properties.set_default("allow.auto.create.topics", "true");
-    Ok(properties)
+    target.properties.set("auto.offset.reset", reset);
+    target.properties.set_default("allow.auto.create.topics", "true");
+    Ok(target)
 }
 
 #[cfg(test)]
 mod tests {
+
+    use client::Properties;
 
     use super::*;
     use crate::testing::values_of;
@@ -149,7 +149,7 @@ mod tests {
         let line = format!("--topic t --group-id g --bootstrap-server x:1 {line}");
         let values = values_of(&TOOL, &line);
         let plan = Plan::of(&values).unwrap();
-        let properties = properties(&values, &plan).unwrap();
+        let properties = target(&values, &plan).unwrap().properties;
         (plan, properties)
     }
 

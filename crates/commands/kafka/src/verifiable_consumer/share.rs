@@ -13,10 +13,10 @@ use std::time::Duration;
 use anyhow::{Result, anyhow};
 use client::admin::{ConfigOp, ConfigResource};
 use client::share_consumer::{Confirmation, Outcome};
-use client::{Admin, Properties, ShareConsumer, ShareRecord, TopicPartition};
+use client::{Admin, ShareConsumer, ShareRecord, TopicPartition};
 use inspection::failure;
 use process::runtime;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
@@ -99,9 +99,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         pattern: pattern(&values).map_err(refuse)?,
         is_verbose: values.has("verbose"),
     };
-    let mut properties = cluster::properties(values.last("command-config"), std::iter::empty())?;
-    properties.set("group.id", values.last("group-id").unwrap_or_default());
-    runtime::run_beside(consume(&values, &properties, &plan))
+    let mut target = Target::of_options(&values)?;
+    target.properties.set("group.id", values.last("group-id").unwrap_or_default());
+    runtime::run_beside(consume(&values, &target, &plan))
 }
 
 /// The outcomes of `--ack-pattern`. The consumer renews locks itself, so `renew` stands for the
@@ -127,10 +127,10 @@ fn pattern(values: &Values) -> Result<Vec<Outcome>, String> {
     outcomes.collect::<Option<_>>().ok_or_else(|| valid.to_owned())
 }
 
-async fn consume(values: &Values, properties: &Properties, plan: &Plan) -> Result<ExitCode> {
+async fn consume(values: &Values, target: &Target, plan: &Plan) -> Result<ExitCode> {
     let mut shutdown = Shutdown::new(CLOSE_TIMEOUT)?;
     print(&events::plain("startup_complete"))?;
-    if let Some(consumer) = shutdown.until_signal(open(values, properties)).await? {
+    if let Some(consumer) = shutdown.until_signal(open(values, target)).await? {
         let mut consumer = consumer?;
         let outcome = read(plan, &mut consumer, &mut shutdown).await;
         shutdown.finish(consumer.close()).await?;
@@ -154,9 +154,9 @@ async fn read(plan: &Plan, consumer: &mut ShareConsumer, shutdown: &mut Shutdown
     Ok(())
 }
 
-async fn open(values: &Values, properties: &Properties) -> Result<ShareConsumer> {
+async fn open(values: &Values, target: &Target) -> Result<ShareConsumer> {
     let value = |option| values.last(option).unwrap_or_default();
-    let cluster = cluster::connect_until(value("bootstrap-server"), properties, None).await?;
+    let cluster = cluster::connect_until(target, None).await?;
     let strategy = value("offset-reset-strategy").to_ascii_lowercase();
     if !strategy.is_empty() {
         let operation = ConfigOp::set("share.auto.offset.reset", &strategy);
@@ -166,7 +166,7 @@ async fn open(values: &Values, properties: &Properties) -> Result<ShareConsumer>
         print(&event.with("offsetResetStrategy", strategy).finish())?;
     }
     cluster::warn_if_topic_is_missing(&cluster, value("topic")).await;
-    cluster::share_consumer(&cluster, properties, value("topic"))
+    cluster::share_consumer(&cluster, &target.properties, value("topic"))
 }
 
 /// Prints records, and acknowledges them.

@@ -12,11 +12,11 @@ use std::sync::{Arc, Mutex, MutexGuard};
 use anyhow::{Result, anyhow};
 use client::exception::Exception;
 use client::producer::{Producer, RecordMetadata};
-use client::{Cluster, Properties, Record};
+use client::{Cluster, Record};
 use net::clock;
 use process::runtime;
 use protocol::sync::lock;
-use target::cluster;
+use target::{Target, cluster};
 use terminal::call::Call;
 use terminal::output::Output;
 use terminal::signals::{OnHangup, Signals};
@@ -39,11 +39,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     };
     let refuse = |message: String| anyhow!(TOOL.refusal(&call.program, &message));
     let plan = Plan::of(&values).map_err(refuse)?;
-    let properties = options::properties(&values)?;
-    runtime::run_beside(produce(&plan, &properties, out))
+    let target = options::target(&values)?;
+    runtime::run_beside(produce(&plan, &target, out))
 }
 
-async fn produce(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> Result<ExitCode> {
+async fn produce(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<ExitCode> {
     let mut signals = Signals::catch(OnHangup::Stop)?;
     let start_ms = clock::wall_ms();
     let reporter = Arc::new(Reporter::default());
@@ -56,7 +56,7 @@ async fn produce(plan: &Plan, properties: &Properties, out: &mut dyn Output) -> 
         create_ms: plan.create_ms,
         start_ms,
     };
-    let caught = match signals.unless_caught(sending.send_all(properties)).await {
+    let caught = match signals.unless_caught(sending.send_all(target)).await {
         Ok(sent) => sent.map(|()| None)?,
         Err(signal) => Some(signal),
     };
@@ -108,7 +108,7 @@ struct Sending<'a> {
 }
 
 impl Sending<'_> {
-    async fn send_all(&mut self, properties: &Properties) -> Result<()> {
+    async fn send_all(&mut self, target: &Target) -> Result<()> {
         let mut throttle = Throttle::new(f64::from(self.plan.throughput), self.start_ms);
         let count = u64::try_from(self.plan.record_count).unwrap_or(u64::MAX);
         for index in 0..count {
@@ -116,7 +116,7 @@ impl Sending<'_> {
             let sent = self.plan.record(index);
             self.reporter.totals().sent += 1;
             if self.producer.is_none() {
-                self.connect(properties, &sent).await?;
+                self.connect(target, &sent).await?;
             }
             let create_ms = self.next_create_ms(now_ms);
             if let Some((cluster, producer)) = &self.producer {
@@ -155,10 +155,9 @@ impl Sending<'_> {
     }
 
     /// Waits for a broker as long as a record may, and then reports the record as failed.
-    async fn connect(&mut self, properties: &Properties, sent: &Sent) -> Result<()> {
-        let servers = properties.get("bootstrap.servers").unwrap_or_default();
+    async fn connect(&mut self, target: &Target, sent: &Sent) -> Result<()> {
         let topic = &self.plan.topic;
-        let cluster = match producing::connect(servers, properties, topic).await {
+        let cluster = match producing::connect(target, topic).await {
             Ok(cluster) => cluster,
             Err(error) => {
                 self.reporter.tell(sent, topic, Err(error.downcast()?));
@@ -166,9 +165,9 @@ impl Sending<'_> {
             }
         };
         cluster::warn_if_topic_is_missing(&cluster, topic).await;
-        let producer = producing::non_transactional(&cluster, properties)?;
+        let producer = producing::non_transactional(&cluster, &target.properties)?;
         self.producer = Some((cluster, producer));
-        cluster::warn_of_unknown(properties);
+        cluster::warn_of_unknown(&target.properties);
         Ok(())
     }
 }

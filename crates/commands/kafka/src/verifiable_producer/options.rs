@@ -1,8 +1,7 @@
 //! The arguments of the tool: the records to send, and the properties of the producer.
 
 use anyhow::Result;
-use client::Properties;
-use target::cluster;
+use target::Target;
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, Values};
 
@@ -104,17 +103,16 @@ impl Plan {
 ///
 /// # Errors
 /// When the file cannot be read.
-pub(super) fn properties(values: &Values) -> Result<Properties> {
+pub(super) fn target(values: &Values) -> Result<Target> {
     let file = values.current("command-config", "producer.config");
-    let mut properties = cluster::properties(values.last(file), std::iter::empty())?;
-    let servers = values.last("bootstrap-server").unwrap_or_default();
-    properties.set_default("bootstrap.servers", servers);
-    properties.set_default("acks", values.last("acks").unwrap_or("-1"));
+    let mut target = Target::of_tool(values, values.last(file), [])?;
+    target.prefer_properties();
+    target.properties.set_default("acks", values.last("acks").unwrap_or("-1"));
     // As in Kafka's tool: each record is sent once.
-    properties.set_default("retries", "0");
+    target.properties.set_default("retries", "0");
     // Kafka's producers let the broker create what they write to.
-    properties.set("allow.auto.create.topics", "true");
-    Ok(properties)
+    target.properties.set("allow.auto.create.topics", "true");
+    Ok(target)
 }
 
 #[cfg(test)]

@@ -23,8 +23,8 @@ use commands_kafka::support::progress_line::ProgressLine;
 use inspection::TOOL_TIMEOUT;
 use inspection::administration::Administration;
 use inspection::failure::without_classes;
-use target::cluster::{self, Bootstrap, FirstCall};
-use target::local;
+use target::cluster::{self, FirstCall};
+use target::{Target, local};
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{OptionSpec, UsageError, Values};
 use terminal::json_line::Object;
@@ -128,14 +128,11 @@ impl Arguments<'_> {
     }
 
     async fn connect(&self) -> Result<Session> {
-        let file = self.values.last(CONFIG.long);
-        let mut properties = cluster::properties(file, std::iter::empty())?;
-        let servers = local::servers_unless_given(self.values.last(SERVER.long), &properties)?;
-        properties.set_default("client.id", GROUP);
-        let (bootstrap, first) = (Bootstrap::Brokers(&servers), FirstCall::new("listNodes"));
-        let cluster = cluster::administration(bootstrap, &properties, first).await?;
+        let mut target = Target::of_options(&self.values)?.or_local()?;
+        target.properties.set_default("client.id", GROUP);
+        let cluster = cluster::administration(&target, FirstCall::new("listNodes")).await?;
         let store = SharedStore::new(&cluster.admin);
-        Ok(Session { cluster, store, connection: cluster::connection_options(&servers, file) })
+        Ok(Session { cluster, store, connection: target.options() })
     }
 }
 

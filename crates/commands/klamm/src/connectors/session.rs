@@ -9,6 +9,7 @@ use connect::DEFAULT_URL;
 use process::Control;
 use rest::{Method, RestClient, RestRequest, StatusCode, path_segment};
 use serde_json::Value;
+use target::Target;
 use target::https::tls_settings;
 use target::profiles::Service;
 use target::services::{self, Given};
@@ -40,7 +41,7 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use $crate::connectors::session::{JSON, URL, USER};
         use target::https::{CA_FILE, TLS_CONFIG};
-        &[$($own,)* URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
+        &[$($own,)* terminal::arguments::OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
     }};
 }
 pub(super) use options;
@@ -103,7 +104,8 @@ impl Session {
     fn new(values: Values, operands: Vec<String>) -> Result<Self> {
         let (url, user) = (values.last(URL.long), values.last(USER.long));
         let given = Given { url, user, tls: tls_settings(&values)? };
-        let endpoint = services::required(Service::Connect, &given, DEFAULT_URL)?;
+        let target = Target::of_tool(&values, None, [])?;
+        let endpoint = services::required(&target, Service::Connect, &given, DEFAULT_URL)?;
         let (client, url) = (services::client(&endpoint), endpoint.url);
         if operands.iter().any(String::is_empty) {
             bail!("an argument is empty");

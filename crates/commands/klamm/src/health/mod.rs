@@ -3,7 +3,6 @@
 //!
 //! `inspection` collects a snapshot and its findings, and `report` prints both.
 
-pub mod connectors;
 mod report;
 mod worker;
 
@@ -12,14 +11,14 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::probe::Probe;
-use client::{Admin, Cluster, ErrorKind, Properties};
+use client::{Admin, ErrorKind};
 use inspection::findings::{Finding, Severity, findings};
 use inspection::{SILENCE, Snapshot, failure, unread_records};
 use java::calendar::Moment;
 use net::clock;
 use process::runtime;
-use target::cluster::{self, ADMIN_CLIENT_ID};
-use target::local;
+use target::cluster::ADMIN_CLIENT_ID;
+use target::{Target, local};
 use terminal::arguments::argparse::{Parsed, Subcommand};
 use terminal::arguments::{OptionSpec, Values, print_help};
 use terminal::call::Call;
@@ -63,26 +62,18 @@ const CLEAR_SCREEN: &str = "\x1b[H\x1b[2J";
 
 /// A health check that can be repeated.
 struct Check {
-    servers: String,
-    properties: Properties,
-    /// The options that connect a suggested command to the same cluster.
-    connection_options: String,
+    target: Target,
     timeout: Duration,
     transaction_timeout_ms: i64,
     /// Kept between checks: it knows the other brokers when the bootstrap servers go down.
     clients: Option<(Probe, Admin)>,
 }
 
-/// Runs the tool. `local_worker` queries the Connect worker on this machine that uses the given
-/// bootstrap servers, within the given timeout.
+/// Runs the tool.
 ///
 /// # Errors
 /// When the arguments are wrong, or the output cannot be written.
-pub fn run(
-    call: &Call,
-    out: &mut dyn Output,
-    local_worker: impl AsyncFn(&str, Duration) -> Option<Worker>,
-) -> Result<ExitCode> {
+pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
         Parsed::Help(text) => return print_help(&text, out),
@@ -103,12 +94,12 @@ pub fn run(
     runtime::run(async {
         if !values.has("watch") {
             let checked = check.collect().await;
-            let worker = local_worker(&check.servers, timeout).await;
+            let worker = Worker::query(&check.target, timeout).await;
             return check.print(checked, worker.as_ref(), out);
         }
         loop {
             let checked = check.collect().await;
-            let worker = local_worker(&check.servers, timeout).await;
+            let worker = Worker::query(&check.target, timeout).await;
             let start = if out.is_terminal() { CLEAR_SCREEN } else { "\n" };
             out.heading(&format!("{start}{} UTC", Moment::at(clock::wall_ms())))?;
             check.print(checked, worker.as_ref(), out)?;
@@ -120,14 +111,10 @@ pub fn run(
 
 impl Check {
     fn of(values: &Values, timeout: Duration, transaction_minutes: u32) -> Result<Self> {
-        let file = values.last("command-config");
-        let mut properties = cluster::properties(file, std::iter::empty())?;
-        let servers = local::servers_unless_given(values.last("bootstrap-server"), &properties)?;
-        properties.set_default("client.id", ADMIN_CLIENT_ID);
+        let mut target = Target::of_options(values)?.or_local()?;
+        target.properties.set_default("client.id", ADMIN_CLIENT_ID);
         Ok(Self {
-            properties,
-            connection_options: cluster::connection_options(&servers, file),
-            servers,
+            target,
             timeout,
             transaction_timeout_ms: i64::from(transaction_minutes) * 60_000,
             clients: None,
@@ -141,14 +128,14 @@ impl Check {
         };
         let ((probe, admin), now_ms) = (self.clients.insert(clients), clock::wall_ms());
         let snapshot = Snapshot::collect(probe, now_ms - self.transaction_timeout_ms).await?;
-        let mut findings = findings(&snapshot, &self.connection_options);
+        let mut findings = findings(&snapshot, &self.target.options());
         findings.extend(unread_records::check(admin, probe, &snapshot, now_ms).await);
         findings.sort_by_key(|finding| finding.severity);
         Ok((snapshot, findings))
     }
 
     async fn connect(&self) -> Result<(Probe, Admin)> {
-        let connecting = Cluster::connect_to(&self.servers, &self.properties);
+        let connecting = self.target.connect_quietly();
         // Connecting takes two round trips: the API versions, and the metadata.
         let limit = 2 * self.timeout;
         let connected = timeout(limit, connecting).await.ok();
@@ -170,7 +157,7 @@ impl Check {
                 return Err(error);
             }
             Err(error) => {
-                let (servers, reason) = (&self.servers, failure::words_of(&error));
+                let (servers, reason) = (self.target.servers(), failure::words_of(&error));
                 let object = Object::new().with("timestamp", clock::wall_ms());
                 let object = object.with("status", "unreachable").with("error", reason.as_str());
                 let next_step = match error.downcast_ref().map(client::Error::kind) {

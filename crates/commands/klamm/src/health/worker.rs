@@ -3,8 +3,15 @@
 //! Invariant: it has no effect on the findings and the status, with which scripts decide whether a
 //! broker may restart.
 
-use inspection::Collected;
+use std::time::Duration;
+
+use anyhow::{Context, Result, anyhow, ensure};
+use inspection::{Collected, collected};
+use rest::{Method, RestClient, RestRequest};
 use serde_json::{Value, json};
+use target::profiles::Service;
+use target::services::{self, Given};
+use target::{Target, local};
 use terminal::words::quote;
 
 /// A worker that uses the checked cluster.
@@ -23,6 +30,18 @@ struct Failure<'a> {
 }
 
 impl Worker {
+    /// Queries the worker of the profile, or else the cluster's worker on this machine.
+    pub(super) async fn query(target: &Target, timeout: Duration) -> Option<Self> {
+        let local = || {
+            let url = local::broker(target.servers())?.worker_url?;
+            Some(services::at(Service::Connect, &url, &Given::default()))
+        };
+        let endpoint = target.endpoint(Service::Connect).or_else(local)?;
+        let (client, url) = (services::client(&endpoint), endpoint.url);
+        let connectors = collected(statuses(&client, &url, timeout).await);
+        Some(Self { url, connectors })
+    }
+
     /// The lines for the summary of the report.
     pub(super) fn text(&self) -> String {
         let lines = match self.failures() {
@@ -73,6 +92,14 @@ impl<'a> Failure<'a> {
     fn json(&self) -> Value {
         json!({"name": self.name, "isFailed": self.has_instance_failed, "failedTasks": self.tasks})
     }
+}
+
+async fn statuses(client: &RestClient, url: &str, timeout: Duration) -> Result<Value> {
+    let request = RestRequest::new(Method::GET, "/connectors?expand=status", "");
+    let sent = tokio::time::timeout(timeout, client.send(url, request)).await;
+    let response = sent.map_err(|_| anyhow!("no response within {} ms", timeout.as_millis()))??;
+    ensure!(response.status.is_success(), "{}", response.error_message());
+    serde_json::from_slice(&response.body).context("read the response")
 }
 
 #[cfg(test)]

@@ -7,6 +7,7 @@ use process::Control;
 use rest::{Method, RestClient, RestRequest, StatusCode, path_segment};
 use schema_formats::Format;
 use serde_json::Value;
+use target::Target;
 use target::profiles::Service;
 use target::services::{self, Given};
 use terminal::arguments::{OptionSpec, Values};
@@ -32,7 +33,7 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use target::https::{CA_FILE, TLS_CONFIG};
         use $crate::schemas::session::{URL, USER};
-        &[$($own,)* URL, USER, CA_FILE, TLS_CONFIG, terminal::arguments::OptionSpec::HELP]
+        &[$($own,)* terminal::arguments::OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, terminal::arguments::OptionSpec::HELP]
     }};
 }
 pub(super) use options;
@@ -65,7 +66,8 @@ pub(super) fn run(
     };
     let (url, user) = (values.last(URL.long), values.last(USER.long));
     let given = Given { url, user, tls: target::https::tls_settings(&values)? };
-    let endpoint = services::required(Service::Registry, &given, "127.0.0.1:8081")?;
+    let target = Target::of_tool(&values, None, [])?;
+    let endpoint = services::required(&target, Service::Registry, &given, "127.0.0.1:8081")?;
     let (client, url) = (services::client(&endpoint), endpoint.url);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()

@@ -148,7 +148,7 @@ fn code_of(error: &anyhow::Error) -> Option<ErrorCode> {
 }
 
 fn consumer(cluster: &Cluster, request: &Request) -> Result<client::Consumer> {
-    let (values, mut properties) = (&request.values, request.target.properties());
+    let (values, mut properties) = (&request.values, request.target.properties.clone());
     // An application's file may name its group, whose offsets this command must not move.
     let names = properties.names();
     let others = names.iter().filter(|name| !matches!(**name, "group.id" | "group.instance.id"));

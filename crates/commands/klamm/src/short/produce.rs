@@ -71,7 +71,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let partition_count = find_topic(&cluster, name, &advice).await?.partitions.len();
         cluster.disable_auto_creation([name.clone()]);
         let reader = reader(request, partition_count).await?;
-        let mut properties = request.target.properties();
+        let mut properties = request.target.properties.clone();
         // The topic's `max.message.bytes` should decide, and not the producer's default of 1 MiB.
         properties.set_default("max.request.size", DEFAULT_BUFFER_MEMORY.to_string());
         let producer = producing::non_transactional(&cluster, &properties)?;

@@ -7,7 +7,6 @@
 //!   that its cluster advertises.
 //! - A profile is used only for the cluster whose id it has recorded.
 
-pub mod chosen;
 mod store;
 #[cfg(test)]
 mod tests;
@@ -19,18 +18,10 @@ use client::cluster::parse_addresses;
 use client::{Cluster, Properties};
 use protocol::Collect;
 use security::{ConfigMap, Secret};
-use terminal::arguments::OptionSpec;
 
 use crate::cluster;
 
 pub use store::{Store, register};
-
-/// The option of every command that connects to a cluster.
-pub const PROFILE: OptionSpec = OptionSpec::optional(
-    "profile",
-    "PROFILE",
-    "The cluster to use, by its name in `klamm profile list`.",
-);
 
 pub const SERVERS: &str = "bootstrap.servers";
 

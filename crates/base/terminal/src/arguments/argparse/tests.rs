@@ -85,7 +85,10 @@ fn an_option_given_twice_keeps_both_values_and_the_last_one_counts() {
         "format -c x -f a=1 -f b=2 -c y",
         &[("config", "x"), ("feature", "a=1"), ("feature", "b=2"), ("config", "y")],
     );
-    let values = Values { given: vec![("config", "x".to_owned()), ("config", "y".to_owned())] };
+    let values = Values {
+        given: vec![("config", "x".to_owned()), ("config", "y".to_owned())],
+        takes_profile: false,
+    };
     assert_eq!(values.last("config"), Some("y"));
 }
 

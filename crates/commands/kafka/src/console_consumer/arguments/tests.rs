@@ -26,17 +26,18 @@ fn records_come_from_a_topic_a_partition_or_what_a_pattern_matches() {
 
 #[test]
 fn without_a_group_one_is_made_up_that_commits_nothing() {
-    let consumer = arguments("--topic t").consumer;
+    let consumer = arguments("--topic t").consumer.properties;
     assert_eq!(consumer.get("group.id"), Some("console-consumer-34567"));
     assert_eq!(consumer.get("enable.auto.commit"), Some("false"));
     assert_eq!(consumer.get("auto.offset.reset"), Some("latest"));
-    let consumer = arguments("--topic t --group g --from-beginning").consumer;
+    let consumer = arguments("--topic t --group g --from-beginning").consumer.properties;
     assert_eq!(consumer.get("group.id"), Some("g"));
     assert_eq!(consumer.get("enable.auto.commit"), None);
     assert_eq!(consumer.get("auto.offset.reset"), Some("earliest"));
-    let consumer = arguments("--topic t --consumer-property group.id=h --group h").consumer;
+    let consumer =
+        arguments("--topic t --consumer-property group.id=h --group h").consumer.properties;
     assert_eq!(consumer.get("group.id"), Some("h"));
-    let consumer = arguments("--topic t --partition 0").consumer;
+    let consumer = arguments("--topic t --partition 0").consumer.properties;
     assert_eq!(consumer.get("group.id"), None);
 }
 
