@@ -13,8 +13,6 @@ use terminal::output::Output;
 use crate::standard_output::{is_service, prints_to_file};
 use crate::{control, platform, private_files};
 
-/// The released name of this logger.
-const LOG_TARGET: &str = "klamm::server::consoles";
 pub const DEFAULT_PORT: u16 = 9080;
 const ANNOUNCEMENT: &str = "the console is at ";
 
@@ -51,7 +49,7 @@ fn print(url: &str, is_log: bool, out: &mut dyn Output) -> io::Result<()> {
     let file = match save_url(url_directories(), public, url) {
         Ok(path) => Some(path.display().to_string()),
         Err(error) => {
-            tracing::warn!(target: LOG_TARGET, "{error:#}; set TMPDIR to a writable directory");
+            tracing::warn!("{error:#}; set TMPDIR to a writable directory");
             None
         }
     };

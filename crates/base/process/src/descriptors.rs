@@ -5,8 +5,6 @@ use std::os::fd::RawFd;
 
 use rustix::process::{Resource, getrlimit};
 
-/// The released name of this logger.
-const LOG_TARGET: &str = "klamm::server::descriptors";
 
 /// Stands for no limit: more than a node needs, and a bounded table.
 const UNLIMITED: u64 = 1 << 20;
@@ -14,7 +12,7 @@ const UNLIMITED: u64 = 1 << 20;
 /// Raises the soft limit and returns it. A refusal leaves it.
 pub fn raise_limit() -> u64 {
     if let Err(error) = net::descriptor_limit::raise() {
-        tracing::warn!(target: LOG_TARGET, "raise the limit of open files: {error}");
+        tracing::warn!("raise the limit of open files: {error}");
     }
     let after = getrlimit(Resource::Nofile).current;
     after.map_or(UNLIMITED, |limit| limit.min(UNLIMITED))

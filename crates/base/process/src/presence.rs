@@ -20,8 +20,6 @@ use crate::statement::{
 };
 use crate::{environment, platform};
 
-/// The released name of this logger.
-const LOG_TARGET: &str = "klamm::server::presence";
 
 /// The environment variable that keeps the nodes of one purpose apart from those of another: a
 /// command sees the nodes that have the same value, or like itself none.
@@ -60,7 +58,6 @@ impl Presence {
     pub fn begin(name: &str, config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
         let published = Published::begin(name, config_file, variables).inspect_err(|error| {
             tracing::warn!(
-                target: LOG_TARGET,
                 "`status` and `stop` will not find this process: {error:#}"
             );
         });
@@ -111,7 +108,6 @@ impl Presence {
         change(&mut published.statement);
         if let Err(error) = published.publish() {
             tracing::warn!(
-                target: LOG_TARGET,
                 "`klamm server status` cannot show the state of this node: {error:#}"
             );
         }

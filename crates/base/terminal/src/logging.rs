@@ -6,7 +6,6 @@
 //!
 //! Invariant: an event is one line, whatever its message and its fields contain.
 
-use std::borrow::Cow;
 use std::fmt;
 use std::io;
 use std::time::{SystemTime, UNIX_EPOCH};
@@ -30,14 +29,10 @@ use crate::{Style, shows_colors};
 /// The environment variable with the initial levels.
 pub const VARIABLE: &str = "KLAMM_LOG";
 
-/// Returns the name under which the events of a target are logged.
-pub type LoggerName = fn(&str) -> Cow<'_, str>;
-
 /// Lines as Kafka's server writes them, or objects.
 struct Lines {
     is_json: bool,
     audit_logger: Option<&'static str>,
-    logger_name: LoggerName,
     /// Whether levels that need attention stand out.
     shows_colors: bool,
 }
@@ -63,21 +58,8 @@ pub fn install(
     is_json: bool,
     audit_logger: Option<&'static str>,
 ) -> Result<()> {
-    install_with_names(filter, is_json, audit_logger, same_name)
-}
-
-/// Like [`install`], for a program whose loggers are not all named after their modules.
-///
-/// # Errors
-/// When there is a log already.
-pub fn install_with_names(
-    filter: impl Filter<Registry> + Send + Sync + 'static,
-    is_json: bool,
-    audit_logger: Option<&'static str>,
-    logger_name: LoggerName,
-) -> Result<()> {
     let shows_colors = shows_colors(&io::stdout());
-    let lines = Lines { is_json, audit_logger, logger_name, shows_colors };
+    let lines = Lines { is_json, audit_logger, shows_colors };
     subscriber(filter, lines, io::stdout).try_init().map_err(|error| anyhow!("begin log: {error}"))
 }
 
@@ -87,7 +69,6 @@ pub fn install_warnings(targets: &[&str]) {
     let lines = Lines {
         is_json: false,
         audit_logger: None,
-        logger_name: same_name,
         shows_colors: shows_colors(&io::stderr()),
     };
     let _ = subscriber(filter, lines, io::stderr).try_init();
@@ -100,10 +81,6 @@ pub fn install_warnings(targets: &[&str]) {
 pub fn targets(value: Option<&str>) -> Result<Targets> {
     let text = value.unwrap_or("info");
     text.parse().map_err(|error| anyhow!("read {VARIABLE} `{text}`: {error}"))
-}
-
-fn same_name(target: &str) -> Cow<'_, str> {
-    Cow::Borrowed(target)
 }
 
 fn subscriber(
@@ -130,7 +107,7 @@ where
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         let wall_ms = since.unwrap_or_default().as_millis() as u64;
         let metadata = event.metadata();
-        let logger = (self.logger_name)(metadata.target());
+        let logger = metadata.target();
         let mut message = String::new();
         context.format_fields(Writer::new(&mut message), event)?;
         if self.is_json {
@@ -138,7 +115,7 @@ where
                 .with("timestamp", wall_ms)
                 .with("level", metadata.level().as_str())
                 .with("message", message)
-                .with("logger", &*logger);
+                .with("logger", logger);
             if Some(metadata.target()) == self.audit_logger {
                 event.record(&mut Members(&mut object));
             }
@@ -209,7 +186,7 @@ mod tests {
         let memory = Memory::default();
         let writer = memory.clone();
         let lines =
-            Lines { is_json, audit_logger: None, logger_name: same_name, shows_colors: false };
+            Lines { is_json, audit_logger: None, shows_colors: false };
         let subscriber = subscriber(targets(variable).unwrap(), lines, move || writer.clone());
         tracing::subscriber::with_default(subscriber, || {
             tracing::warn!(target: "broker::part", port = 9092, "has begun");
@@ -250,7 +227,6 @@ mod tests {
             let lines = Lines {
                 is_json,
                 audit_logger: Some(AUDIT_LOGGER),
-                logger_name: same_name,
                 shows_colors: false,
             };
             let subscriber = subscriber(targets(None).unwrap(), lines, move || writer.clone());

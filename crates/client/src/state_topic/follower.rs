@@ -30,8 +30,6 @@ const PROPAGATION_BACKOFF: Duration = Duration::from_millis(250);
 const FETCH_BACKOFF: Duration = Duration::from_secs(1);
 const END_OFFSETS_TIMEOUT: Duration = Duration::from_secs(1);
 const LOSS_CHECK_INTERVAL: Duration = Duration::from_secs(5);
-/// Operators filter their logs by this name, so it does not follow the module's path.
-const LOG_TARGET: &str = "klamm_client::topic_follower";
 
 /// The state that a topic's records build. Its methods must not block.
 pub trait Replayer: Send + 'static {
@@ -212,7 +210,7 @@ async fn follow(
             Poll::Pending
         })
         .await;
-        tracing::warn!(target: LOG_TARGET, "read topic '{topic}': {error}");
+        tracing::warn!("read topic '{topic}': {error}");
         progress.send_modify(|progress| *progress = Err(error));
         sleep(FETCH_BACKOFF).await;
     }

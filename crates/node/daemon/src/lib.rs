@@ -17,7 +17,6 @@ mod first_start;
 pub mod formatting;
 mod host_name;
 pub mod log_levels;
-mod logger_names;
 pub mod metadata_files;
 pub mod node_files;
 mod occupants;

@@ -6,7 +6,6 @@
 //!
 //! Invariant: the lock is held across no code of others, so that a line can be logged anywhere.
 
-use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
@@ -20,10 +19,9 @@ use tracing::{Metadata, callsite};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Filter};
 
-use crate::logger_names;
 
 /// Parts that can be named before they have logged anything.
-const CRATES: [&str; 2] = ["broker", "klamm"];
+const CRATES: [&str; 10] = ["broker", "context", "controller", "coordination", "daemon", "klamm", "partitions", "quorum", "remote_log", "storage"];
 /// The library for object stores logs each retry of each request. Its callers log an outage once.
 const QUIET_PARTS: &[&str] = &["object_store::"];
 /// In a node, only the balancer uses the client library, and an operator would mistake the
@@ -42,7 +40,7 @@ struct State {
     /// Levels of parts.
     own: BTreeMap<String, LogLevel>,
     /// Parts that have something to log.
-    seen: BTreeSet<Cow<'static, str>>,
+    seen: BTreeSet<&'static str>,
     /// The prefixes of the parts of which the root level `info` shows only warnings and errors.
     quiet: &'static [&'static str],
 }
@@ -78,7 +76,7 @@ fn install_with(
     let targets = logging::targets(process::environment::variable(variables, logging::VARIABLE))?;
     let levels = Arc::new(LogLevels::new(&targets, quiet));
     let filter = ByLevel(Arc::clone(&levels));
-    logging::install_with_names(filter, is_json, Some(AUDIT_LOGGER), logger_names::of_target)?;
+    logging::install(filter, is_json, Some(AUDIT_LOGGER))?;
     Ok(levels)
 }
 
@@ -110,7 +108,7 @@ impl Loggers for LogLevels {
     fn levels(&self) -> BTreeMap<String, LogLevel> {
         let state = self.state();
         let set = state.own.keys().map(String::as_str);
-        let parts = set.chain(state.seen.iter().map(AsRef::as_ref)).chain(CRATES);
+        let parts = set.chain(state.seen.iter().copied()).chain(CRATES);
         let parts = parts.map(|part| (part.to_owned(), state.level_of(part)));
         let mut levels = parts.collect_map();
         levels.insert(ROOT_LOGGER.to_owned(), state.root);
@@ -149,7 +147,7 @@ impl State {
     }
 
     fn lets_through(&self, metadata: &Metadata<'_>) -> bool {
-        *metadata.level() <= filter_of(self.level_of(&logger_names::of_target(metadata.target())))
+        *metadata.level() <= filter_of(self.level_of(metadata.target()))
     }
 }
 
@@ -160,7 +158,7 @@ impl<S> Filter<S> for ByLevel {
 
     fn callsite_enabled(&self, metadata: &'static Metadata<'static>) -> Interest {
         self.0.change(|state| {
-            state.seen.insert(logger_names::of_target(metadata.target()));
+            state.seen.insert(metadata.target());
         });
         match self.0.state().lets_through(metadata) {
             true => Interest::always(),
@@ -249,9 +247,7 @@ mod tests {
                 tracing::warn!(target: "broker::part", "always passes");
                 assert!(levels.levels().contains_key("broker::part"));
                 levels.set_level(name, Some(level));
-                // This target's logger is `broker::part` too.
-                tracing::debug!(target: "context::part", "follows the change");
-                assert!(!levels.levels().contains_key("context::part"));
+                tracing::debug!(target: "broker::part", "follows the change");
             });
             count.load(Ordering::Relaxed)
         };

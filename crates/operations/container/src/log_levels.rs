@@ -12,21 +12,23 @@ const STARTUP_MODULES: [&str; 5] = [
     "klamm::container",
     "klamm::schemas",
 ];
+/// The crates of a node that Kafka's loggers `kafka` and `org.apache.kafka` stand for.
+const NODE: &[&str] = &["broker", "context", "controller", "coordination", "partitions", "remote_log"];
 /// Java loggers with their counterparts. Other names are kept, such as `kafka.authorizer.logger`.
-const LOGGERS: [(&str, &str); 13] = [
-    ("kafka", "broker"),
-    ("kafka.controller", "broker::controller"),
-    ("kafka.coordinator", "broker::coordinators"),
-    ("kafka.log", "storage"),
-    ("kafka.network", "net"),
-    ("kafka.server", "broker"),
-    ("org.apache.kafka", "broker"),
-    ("org.apache.kafka.connect", "klamm_connect"),
-    ("org.apache.kafka.connect.runtime.rest", "klamm_connect::rest"),
-    ("org.apache.kafka.controller", "broker::controller"),
-    ("org.apache.kafka.raft", "quorum"),
-    ("org.apache.zookeeper", "zookeeper"),
-    ("state.change.logger", "broker::partitions"),
+const LOGGERS: [(&str, &[&str]); 13] = [
+    ("kafka", NODE),
+    ("kafka.controller", &["controller"]),
+    ("kafka.coordinator", &["coordination"]),
+    ("kafka.log", &["storage"]),
+    ("kafka.network", &["net"]),
+    ("kafka.server", NODE),
+    ("org.apache.kafka", NODE),
+    ("org.apache.kafka.connect", &["klamm_connect"]),
+    ("org.apache.kafka.connect.runtime.rest", &["klamm_connect::rest"]),
+    ("org.apache.kafka.controller", &["controller"]),
+    ("org.apache.kafka.raft", &["quorum"]),
+    ("org.apache.zookeeper", &["zookeeper"]),
+    ("state.change.logger", &["partitions"]),
 ];
 
 pub(super) fn translate(environment: &mut Environment<'_>, role: Role) {
@@ -51,7 +53,10 @@ pub(super) fn translate(environment: &mut Environment<'_>, role: Role) {
     if matches!(root, Some("warn" | "error" | "off")) {
         directives.extend(STARTUP_MODULES.map(|module| format!("{module}=info")));
     }
-    for entry in loggers.split(',').filter(|entry| !entry.trim().is_empty()) {
+    // A Java logger inherits its level, so a longer name must win over the names that contain it.
+    let mut entries = Vec::from_iter(loggers.split(',').filter(|entry| !entry.trim().is_empty()));
+    entries.sort_by_key(|entry| modules(entry.split('=').next().unwrap_or_default()) != NODE);
+    for entry in entries {
         match directive(entry) {
             Some(directive) => directives.push(directive),
             None => reject(entry),
@@ -66,9 +71,13 @@ pub(super) fn translate(environment: &mut Environment<'_>, role: Role) {
 
 fn directive(entry: &str) -> Option<String> {
     let (logger, text) = entry.split_once('=')?;
-    let logger = logger.trim();
-    let module = LOGGERS.iter().find(|(name, _)| *name == logger).map_or(logger, |it| it.1);
-    Some(format!("{module}={}", level(text)?))
+    let level = level(text)?;
+    Some(Vec::from_iter(modules(logger).iter().map(|module| format!("{module}={level}"))).join(","))
+}
+
+fn modules(logger: &str) -> Vec<&str> {
+    let known = LOGGERS.iter().find(|(name, _)| *name == logger.trim());
+    known.map_or_else(|| vec![logger.trim()], |(_, modules)| modules.to_vec())
 }
 
 /// Appenders may follow the level, as in `WARN, stdout`.
