@@ -26,7 +26,7 @@ pub use date_format::{DateFormat, DateFormatError, date_to_string};
 #[cfg(feature = "linear")]
 pub use pattern::{PatternError, linear};
 #[cfg(feature = "pattern")]
-pub use pattern::{backtracking::Pattern, lenient::LenientPattern};
+pub use pattern::{backtracking::Pattern, fastest::FastestPattern};
 
 /// Removes leading and trailing spaces and ASCII control characters up to U+0020, like Java's
 /// `String.trim`.

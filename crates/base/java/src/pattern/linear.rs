@@ -13,15 +13,13 @@ use super::syntax::{Target, translate};
 /// The default limit of `regex` on the size of a compiled pattern.
 const BYTES_MAX: usize = 10 << 20;
 
-/// Compiles a pattern in Java's syntax, or else in that of `regex`, such as `(?P<name>a)`, which
-/// existing configurations and programs use. The error is that of Java's syntax.
+/// Compiles a pattern in Java's syntax.
 pub fn compile(source: &str) -> Result<Regex, String> {
     translated(source, Target::Linear, |it| build(it, BYTES_MAX))
-        .or_else(|reason| build(source, BYTES_MAX).or(Err(reason)))
 }
 
 /// Compiles a pattern only if it keeps Java's meaning.
-#[cfg_attr(not(feature = "pattern"), expect(dead_code, reason = "only `lenient` calls it"))]
+#[cfg_attr(not(feature = "pattern"), expect(dead_code, reason = "only `fastest` calls it"))]
 pub(super) fn compile_exactly(source: &str) -> Result<Regex, String> {
     translated(source, Target::LinearExact, |it| build(it, BYTES_MAX))
 }
@@ -38,10 +36,7 @@ pub fn whole(source: &str) -> Result<Regex, String> {
 
 /// As [`whole`], with a limit on the size of the compiled pattern.
 pub fn whole_within(source: &str, bytes_max: usize) -> Result<Regex, String> {
-    translated(source, Target::Linear, |it| build_anchored(it, bytes_max)).or_else(|reason| {
-        // On its own first: within the group, `a)(b` would be valid.
-        build(source, bytes_max).and_then(|_| build_anchored(source, bytes_max)).or(Err(reason))
-    })
+    translated(source, Target::Linear, |it| build_anchored(it, bytes_max))
 }
 
 /// Replaces the first `count` matches. Unlike `regex`, Java also finds an empty match directly
@@ -100,20 +95,24 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_syntax_of_java_comes_first_and_that_of_regex_second() {
+    fn a_pattern_has_the_meaning_that_it_has_in_java() {
         for (source, accepted, rejected) in [
             (r"\Qa.b\E", "a.b", "axb"),
             (r"[\w-.]+", "a-b.c", "é"),
             ("[[:alpha:]]", ":", "b"),
             ("(?x)[a - c]", "b", "-"),
-            ("(?P<a_b>a)|b", "a", "ab"),
-            (r"(?U)\u{61}**", "aa", "b"),
-            ("(?P<a>[a-z--b]+)", "ac", "ab"),
             (r"a\d?+", "a1", "a12"),
             (r"\Q.\E{2}+", "..", "...."),
         ] {
             let pattern = whole(source).unwrap();
             assert!(pattern.is_match(accepted) && !pattern.is_match(rejected), "{source}");
+        }
+    }
+
+    #[test]
+    fn a_pattern_that_only_regex_accepts_is_rejected() {
+        for source in ["(?P<a_b>a)|b", r"(?U)\u{61}**", "(?P<a>[a-z--b]+)"] {
+            assert!(compile(source).is_err() && whole(source).is_err(), "{source}");
         }
     }
 

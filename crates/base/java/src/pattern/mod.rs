@@ -7,7 +7,7 @@
 #[cfg(feature = "pattern")]
 pub(crate) mod backtracking;
 #[cfg(feature = "pattern")]
-pub(crate) mod lenient;
+pub(crate) mod fastest;
 pub mod linear;
 mod replacement;
 mod syntax;

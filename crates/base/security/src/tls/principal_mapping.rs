@@ -179,15 +179,15 @@ mod tests {
     }
 
     #[test]
-    fn patterns_that_earlier_releases_accepted_still_apply() {
-        for pattern in ["CN=([^,]++),.*", r"(?U)CN=(\w++).*", "CN=(?P<common_name>[^,]+).*"] {
+    fn possessive_quantifiers_and_named_groups_apply() {
+        for pattern in ["CN=([^,]++),.*", r"(?U)CN=(\w++).*", "CN=(?<commonName>[^,]+).*"] {
             assert_eq!(user(&format!("RULE:{pattern}/$1/"), "CN=José,O=a").unwrap(), "José");
         }
     }
 
     #[test]
     fn malformed_rules_are_rejected() {
-        for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/"] {
+        for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/", "RULE:(?P<a>b)/c/"] {
             assert_eq!(PrincipalMapping::parse(rules).unwrap_err().key, KEY, "{rules}");
         }
     }

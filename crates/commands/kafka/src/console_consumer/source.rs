@@ -13,7 +13,7 @@ use std::time::Duration;
 use anyhow::{Context, Result};
 use client::consumer::SeekTo;
 use client::{Cluster, Consumer, ConsumerRecord, Properties, TopicPartition};
-use java::LenientPattern;
+use java::FastestPattern;
 use target::cluster;
 use tokio::task::yield_now;
 use tokio::time::{Instant, sleep};
@@ -63,7 +63,7 @@ impl Records {
             }
             // As in Kafka's tool, the client matches whole names in both group protocols.
             Source::Included(pattern) => {
-                let names = LenientPattern::new(&pattern).context("read --include")?;
+                let names = FastestPattern::new(&pattern).context("read --include")?;
                 consumer.subscribe_matching(move |topic| topic_pattern::matches(&names, topic))
             }
         };

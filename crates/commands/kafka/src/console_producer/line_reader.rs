@@ -8,7 +8,7 @@
 
 use anyhow::{Context, Result, bail};
 use client::{Header, Properties, Record};
-use java::LenientPattern;
+use java::FastestPattern;
 
 /// The fields of a line and their separators.
 #[derive(Debug)]
@@ -28,7 +28,7 @@ struct HeadersFormat {
     /// The delimiter behind the headers.
     delimiter: Vec<u8>,
     /// The separator between two headers; a regular expression, as in Kafka.
-    separator: LenientPattern,
+    separator: FastestPattern,
     key_separator: Vec<u8>,
 }
 
@@ -62,7 +62,7 @@ impl LineFormat {
         let [(_, delimiter), (_, separator), (_, key_separator)] = separators;
         let headers = HeadersFormat {
             delimiter: delimiter.into(),
-            separator: LenientPattern::new(separator).context("read headers.separator")?,
+            separator: FastestPattern::new(separator).context("read headers.separator")?,
             key_separator: key_separator.into(),
         };
         Ok(Self {

@@ -3,7 +3,7 @@
 use std::io::Write;
 
 use anyhow::Result;
-use java::{DateFormat, LenientPattern};
+use java::{DateFormat, FastestPattern};
 use net::clock;
 use target::Target;
 use terminal::arguments::jopt::{Parsed, Tool};
@@ -104,7 +104,7 @@ pub(super) struct Plan {
 pub(super) enum Topics {
     Named(String),
     /// The whole name.
-    Matching(LenientPattern),
+    Matching(FastestPattern),
 }
 
 /// Checks the combination of options.
@@ -130,7 +130,7 @@ impl Plan {
         let values = &parsed.values;
         let topics = match parsed.single("include")? {
             Some(pattern) => {
-                let whole = LenientPattern::new(pattern);
+                let whole = FastestPattern::new(pattern);
                 Topics::Matching(whole.map_err(|error| illegal(error.to_string()))?)
             }
             None => Topics::Named(parsed.single("topic")?.unwrap_or_default().to_owned()),

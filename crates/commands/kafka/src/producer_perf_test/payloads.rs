@@ -29,7 +29,7 @@ impl Payloads {
             bail!("File does not exist or empty file provided.");
         }
         let text = text_file::read(path)?;
-        let delimiter = java::LenientPattern::new(delimiter).context("read --payload-delimiter")?;
+        let delimiter = java::FastestPattern::new(delimiter).context("read --payload-delimiter")?;
         let mut lines = delimiter.split(text.as_bytes()).context("split the payloads")?;
         while lines.last().is_some_and(|last| last.is_empty()) {
             lines.pop();

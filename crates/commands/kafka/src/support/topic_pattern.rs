@@ -2,14 +2,14 @@
 //! commas.
 
 use client::exception::Exception;
-use java::LenientPattern;
+use java::FastestPattern;
 use metadata::topic_names;
 use protocol::topic::TopicName;
 
 /// A pattern for names of topics.
 #[derive(Debug)]
 pub struct TopicPattern {
-    whole_name: LenientPattern,
+    whole_name: FastestPattern,
 }
 
 impl TopicPattern {
@@ -19,7 +19,7 @@ impl TopicPattern {
     /// When it is no regular expression.
     pub fn parse(text: &str) -> Result<Self, Exception> {
         let text = normalize(text);
-        let whole_name = LenientPattern::new(&text).map_err(|_| Exception {
+        let whole_name = FastestPattern::new(&text).map_err(|_| Exception {
             class: "java.lang.RuntimeException",
             message: format!("{text} is an invalid regex."),
         })?;
@@ -49,7 +49,7 @@ impl TopicPattern {
 }
 
 /// Whether a pattern matches the whole name. Warns of a topic for which that cannot be decided.
-pub fn matches(pattern: &LenientPattern, topic: &str) -> bool {
+pub fn matches(pattern: &FastestPattern, topic: &str) -> bool {
     pattern.try_matches(topic).unwrap_or_else(|error| {
         terminal::warn(format_args!("skipping topic {topic}: {error}"));
         false

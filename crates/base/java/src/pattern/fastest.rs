@@ -1,4 +1,4 @@
-//! The patterns of the tools: Java's syntax, or else that of `regex`, which existing scripts use.
+//! Java's regular expressions for the tools, on the fastest engine that keeps their meaning.
 //!
 //! Invariant: only a pattern that needs backtracking is subject to its limit.
 
@@ -9,9 +9,9 @@ use regex::Regex;
 use super::backtracking::Pattern;
 use super::{PatternError, linear};
 
-/// A compiled regular expression in either syntax.
+/// A compiled regular expression.
 #[derive(Debug)]
-pub struct LenientPattern(Engine);
+pub struct FastestPattern(Engine);
 
 #[derive(Debug)]
 enum Engine {
@@ -19,20 +19,15 @@ enum Engine {
     Backtracking(Box<Pattern>),
 }
 
-impl LenientPattern {
-    /// As `Pattern.compile`. The error is that of Java's syntax.
+impl FastestPattern {
+    /// As `Pattern.compile`.
     pub fn new(source: &str) -> Result<Self, PatternError> {
-        let in_linear_time = |anywhere: Option<Regex>| {
-            let anywhere = anywhere?;
-            Some(Engine::Linear { whole: linear::anchor(&anywhere).ok()?, anywhere })
-        };
-        if let Some(engine) = in_linear_time(linear::compile_exactly(source).ok()) {
-            return Ok(Self(engine));
+        if let Ok(anywhere) = linear::compile_exactly(source)
+            && let Ok(whole) = linear::anchor(&anywhere)
+        {
+            return Ok(Self(Engine::Linear { anywhere, whole }));
         }
-        match Pattern::new(source) {
-            Ok(pattern) => Ok(Self(Engine::Backtracking(Box::new(pattern)))),
-            Err(error) => in_linear_time(Regex::new(source).ok()).map(Self).ok_or(error),
-        }
+        Ok(Self(Engine::Backtracking(Box::new(Pattern::new(source)?))))
     }
 
     /// As [`Pattern::try_matches`].
@@ -83,17 +78,17 @@ mod tests {
     use super::*;
 
     #[test]
-    fn both_syntaxes_are_accepted_and_that_of_java_decides() {
+    fn both_engines_accept_only_the_syntax_of_java() {
         let matches =
-            |source, text| LenientPattern::new(source).unwrap().try_matches(text).unwrap();
-        assert!(matches("(?P<name>a)+", "aa") && !matches("(?P<name>a)+", "ab"));
+            |source, text| FastestPattern::new(source).unwrap().try_matches(text).unwrap();
+        assert!(matches("(?<name>a)+", "aa") && !matches("(?<name>a)+", "ab"));
         assert!(matches(r"(.)\1", "aa") && !matches("a*+a", "aa"));
-        assert!(LenientPattern::new("a)(b").is_err());
+        assert!(FastestPattern::new("a)(b").is_err() && FastestPattern::new("(?P<a>b)").is_err());
     }
 
     #[test]
     fn an_empty_match_at_the_start_gives_no_empty_part() {
-        let split = |source, text| LenientPattern::new(source).unwrap().split(text).unwrap();
+        let split = |source, text| FastestPattern::new(source).unwrap().split(text).unwrap();
         assert_eq!(split(r"(?=\{)", b"{a}{b}"), [b"{a}", b"{b}"]);
         assert_eq!(split(",", b",a"), [&b""[..], b"a"]);
     }
@@ -101,7 +96,7 @@ mod tests {
     #[test]
     fn splitting_keeps_bytes_that_are_not_utf_8() {
         for source in [r"\Q|\E", r"(?<!x)\|"] {
-            let parts = LenientPattern::new(source).unwrap().split(b"\xff\xfe|a\xff||").unwrap();
+            let parts = FastestPattern::new(source).unwrap().split(b"\xff\xfe|a\xff||").unwrap();
             assert_eq!(parts, [&b"\xff\xfe"[..], b"a\xff", b"", b""], "{source}");
         }
     }
