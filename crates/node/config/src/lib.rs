@@ -58,6 +58,7 @@ mod reconfiguration;
 mod remote_store;
 mod replication;
 mod rules;
+pub mod reports;
 mod schemas;
 mod security;
 mod security_files;

@@ -2,7 +2,7 @@
 //! other brokers before it hands over any work, because a volume snapshot or a storage outage can
 //! freeze all disks at once.
 //!
-//! The probe is a DescribeConfigs request for the broker key `KEY`, so Kafka's protocol is
+//! The probe is a DescribeConfigs request for the broker key `DISK_PROBE_KEY`, so Kafka's protocol is
 //! unchanged. The probed broker fsyncs a file in each log directory, and responds with an error if
 //! that takes too long. Apache Kafka and older Klamm releases respond immediately, so their disks
 //! count as responsive.
@@ -15,10 +15,10 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::reports::DISK_PROBE_KEY;
 use metadata::image::ResourceKind;
 use net::SpawnInSet;
-use protocol::Collect;
-use protocol::ErrorCode;
+use protocol::{Collect, ErrorCode};
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
 use protocol::generated::{DescribeConfigsRequest, DescribeConfigsResponse};
 use protocol::ids::BrokerId;
@@ -31,7 +31,6 @@ use tokio::time::timeout;
 
 use crate::broker_peers::BrokerPeers;
 
-const KEY: &str = "klamm.disk.probe";
 /// The error code with which a broker responds to a probe if one of its disks hangs.
 pub const SILENT: ErrorCode = ErrorCode::KAFKA_STORAGE_ERROR;
 const PROBE_TIMEOUT: Duration = Duration::from_secs(1);
@@ -47,10 +46,10 @@ pub struct DiskProbe {
 
 impl DiskProbe {
     /// Returns whether a DescribeConfigs request is a disk probe, that is, whether it names a
-    /// single resource and only the key `KEY`.
+    /// single resource and only the key `DISK_PROBE_KEY`.
     pub fn is_requested(request: &DescribeConfigsRequest<'_>) -> bool {
         matches!(&request.resources[..], [only]
-            if matches!(only.configuration_keys.as_deref(), Some([key]) if key == KEY))
+            if matches!(only.configuration_keys.as_deref(), Some([key]) if key == DISK_PROBE_KEY))
     }
 
     /// Returns whether a test write to each of `directories` finishes within `PROBE_TIMEOUT` in
@@ -87,7 +86,7 @@ async fn responds(peers: &BrokerPeers, broker: BrokerId) -> bool {
         resources: vec![DescribeConfigsResource {
             resource_type: ResourceKind::BROKER.0,
             resource_name: broker.to_string().into(),
-            configuration_keys: Some(vec![KEY.into()]),
+            configuration_keys: Some(vec![DISK_PROBE_KEY.into()]),
         }],
         ..DescribeConfigsRequest::default()
     };

@@ -2,8 +2,7 @@
 //! see, such as a damaged segment.
 //!
 //! A component of the node calls [`Findings::raise`], and keeps the returned guard while the
-//! problem lasts. Tools read the findings with DescribeConfigs, as the read-only broker key `KEY`,
-//! so Kafka's protocol is unchanged. The totals of tiered storage are read in the same way.
+//! problem lasts. Tools read the findings and the totals of tiered storage as [`config::reports`].
 //!
 //! Invariant: the size of a report is bounded, however many partitions are affected.
 
@@ -12,17 +11,8 @@ use std::sync::{Arc, Mutex};
 
 use protocol::health_checks::{self, Severity};
 use protocol::sync::lock;
-use serde_json::json;
+use config::reports::{Report, ReportedFinding, TierUsage};
 
-/// The broker key for which DescribeConfigs returns one entry per reported finding, with a JSON
-/// object as the entry's value.
-pub const KEY: &str = "klamm.findings";
-/// Like [`KEY`], but for the findings that only inform. They have a key of their own, because the
-/// tools of 0.4.0 take every value of [`KEY`] for a problem, and would stop a rolling upgrade.
-pub const NOTES_KEY: &str = "klamm.notes";
-/// The broker key for which DescribeConfigs returns [`TierUsage`] as a JSON object, if the broker
-/// has tiered storage.
-pub const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 /// The maximum number of findings that are reported for each check and severity. The last reported
 /// message gives the number of omitted findings.
 const REPORTED_COUNT_MAX: usize = 20;
@@ -43,16 +33,6 @@ pub struct Finding {
     pub next_step: String,
     /// The topic name and index of each affected partition.
     pub partitions: Vec<(String, i32)>,
-}
-
-/// The totals over the tiered partitions that a broker leads.
-#[derive(Debug, Clone, Copy, Default)]
-pub struct TierUsage {
-    pub partition_count: u64,
-    pub local_bytes: u64,
-    pub remote_bytes: u64,
-    pub upload_lag_bytes: u64,
-    pub upload_lag_segment_count: u64,
 }
 
 /// The current findings of a node; clones share them.
@@ -82,17 +62,9 @@ impl Findings {
         *lock(&self.tier_usage) = Some(usage);
     }
 
-    /// Returns the value of [`TIER_USAGE_KEY`], or `None` if no totals have been published.
+    /// Returns the report about tiered storage, or `None` if no totals have been published.
     pub fn tier_usage_report(&self) -> Option<String> {
-        let usage = (*lock(&self.tier_usage))?;
-        let object = json!({
-            "partitionCount": usage.partition_count,
-            "localBytes": usage.local_bytes,
-            "remoteBytes": usage.remote_bytes,
-            "uploadLagBytes": usage.upload_lag_bytes,
-            "uploadLagSegmentCount": usage.upload_lag_segment_count,
-        });
-        Some(object.to_string())
+        lock(&self.tier_usage).as_ref().map(Report::to_text)
     }
 
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count
@@ -105,7 +77,7 @@ impl Findings {
             health_checks::IDLE_GROUPS_EXPIRED,
             health_checks::BALANCER_STALLED,
         ];
-        let is_own = |finding: &&Finding| !OMITTED.contains(&finding.check) && finding.key() == KEY;
+        let is_own = |finding: &&Finding| !OMITTED.contains(&finding.check) && !finding.is_note();
         lock(&self.raised).values().filter(is_own).count()
     }
 
@@ -114,11 +86,11 @@ impl Findings {
         lock(&self.raised).values().cloned().collect()
     }
 
-    /// Returns the values of [`KEY`] or [`NOTES_KEY`]: one JSON object for each reported finding.
-    pub fn report(&self, key: &str) -> Vec<String> {
+    /// Returns one JSON object for each reported finding.
+    pub fn report(&self) -> Vec<String> {
         // For each check and severity, the first findings and the number of all findings.
         let mut groups = BTreeMap::<_, (Vec<Finding>, usize)>::new();
-        for finding in lock(&self.raised).values().filter(|finding| finding.key() == key) {
+        for finding in lock(&self.raised).values() {
             let (reported, count) = groups.entry((finding.check, finding.is_critical)).or_default();
             reported.extend((*count < REPORTED_COUNT_MAX).then(|| finding.clone()));
             *count += 1;
@@ -134,22 +106,20 @@ impl Findings {
 }
 
 impl Finding {
-    fn key(&self) -> &'static str {
-        let is_note = !self.is_critical && Severity::of(self.check) == Severity::Info;
-        if is_note { NOTES_KEY } else { KEY }
+    fn is_note(&self) -> bool {
+        !self.is_critical && Severity::of(self.check) == Severity::Info
     }
 
     fn to_json(&self) -> String {
         let bounded = |text: &str| text[..text.floor_char_boundary(TEXT_BYTES_MAX)].to_owned();
-        let partitions: Vec<_> = self.partitions.iter().take(PARTITION_COUNT_MAX).collect();
-        let object = json!({
-            "check": self.check,
-            "isCritical": self.is_critical,
-            "message": bounded(&self.message),
-            "nextStep": bounded(&self.next_step),
-            "partitions": partitions,
-        });
-        object.to_string()
+        let reported = ReportedFinding {
+            check: self.check.to_owned(),
+            is_critical: self.is_critical,
+            message: bounded(&self.message),
+            next_step: bounded(&self.next_step),
+            partitions: self.partitions.iter().take(PARTITION_COUNT_MAX).cloned().collect(),
+        };
+        reported.to_text()
     }
 }
 
@@ -174,16 +144,16 @@ mod tests {
             partitions: vec![("t".repeat(249), i32::MAX); 1000],
         };
         let mut raised: Vec<_> = (0..25).map(|_| findings.raise(finding.clone())).collect();
-        let report = findings.report(KEY);
+        let report = findings.report();
         assert_eq!(report.len(), REPORTED_COUNT_MAX);
         assert!(report.iter().all(|value| i16::try_from(value.len()).is_ok()));
         assert!(report.last().unwrap().contains("5 more"));
         raised.truncate(1);
-        assert_eq!(findings.report(KEY).len(), 1);
+        assert_eq!(findings.report().len(), 1);
     }
 
     #[test]
-    fn a_note_is_not_among_the_findings_that_released_tools_read() {
+    fn a_note_is_reported_but_not_counted() {
         let findings = Findings::default();
         let _raised = findings.raise(Finding {
             check: health_checks::UNBALANCED,
@@ -192,7 +162,7 @@ mod tests {
             next_step: String::new(),
             partitions: Vec::new(),
         });
-        assert_eq!([KEY, NOTES_KEY].map(|key| findings.report(key).len()), [0, 1]);
+        assert_eq!((findings.count(), findings.report().len()), (0, 1));
     }
 
     #[test]
@@ -201,6 +171,6 @@ mod tests {
         assert_eq!(findings.tier_usage_report(), None);
         findings.publish_tier_usage(TierUsage { remote_bytes: 7, ..TierUsage::default() });
         assert!(findings.tier_usage_report().unwrap().contains(r#""remoteBytes":7"#));
-        assert_eq!((findings.count(), findings.report(KEY).len()), (0, 0));
+        assert_eq!((findings.count(), findings.report().len()), (0, 0));
     }
 }

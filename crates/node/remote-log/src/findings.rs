@@ -16,7 +16,8 @@ use super::gauges::Operation;
 use super::status::Failure;
 use super::{Cause, RemoteLog, TierError, name_of};
 use context::effective_config::TopicConfigs;
-use context::findings::{Finding, RaisedFinding, TierUsage};
+use context::findings::{Finding, RaisedFinding};
+use config::reports::TierUsage;
 use partitions::LocalPartition;
 
 const INTERVAL_MS_MAX: u64 = 5_000;
@@ -346,7 +347,7 @@ impl RemoteLog {
             let Some(usage) = self.usage(partition) else { continue };
             total.remote_bytes += usage.remote.bytes;
             total.upload_lag_bytes += usage.copy_lag.bytes;
-            total.upload_lag_segment_count += usage.copy_lag.segment_count;
+            total.upload_lag_segment_count += usage.copy_lag.segment_count as usize;
         }
         total
     }

@@ -20,8 +20,11 @@
 #[path = "32_describe_configs/tests.rs"]
 mod tests;
 
-use crate::api::{Call, Unanswerable};
-use crate::node_context::NodeContext;
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use config::reports::{Report, ReportedFinding, TierUsage};
 use config::{ConfigEntry, ConfigSource, DynamicConfig, Kind};
 use context::authorization::{Operation, Resource};
 use context::disk_probe::{self, DiskProbe};
@@ -30,14 +33,12 @@ use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use net::server::Handled;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use protocol::generated::describe_configs_response::{
-    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
-};
+use protocol::generated::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym};
 use protocol::generated::{DescribeConfigsRequest, DescribeConfigsResponse};
 use protocol::{Collect, ErrorCode};
-use std::borrow::Cow;
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+
+use crate::api::{Call, Unanswerable};
+use crate::node_context::NodeContext;
 
 /// The maximum number of times that one request may list the same resource with different keys.
 const MENTIONS_MAX: usize = 8;
@@ -178,14 +179,13 @@ fn describe_broker(
             entries.extend(location.map(|(key, value)| report_entry(key, value)));
             let is_named =
                 |key: &str| asked.configuration_keys.iter().flatten().any(|it| it == key);
-            for key in [findings::KEY, findings::NOTES_KEY].into_iter().filter(|key| is_named(key))
-            {
-                let values = node.environment.findings.report(key).into_iter();
-                entries.extend(values.map(|value| report_entry(key, value)));
+            if is_named(ReportedFinding::KEY) {
+                let values = node.environment.findings.report().into_iter();
+                entries.extend(values.map(|value| report_entry(ReportedFinding::KEY, value)));
             }
-            if is_named(findings::TIER_USAGE_KEY) {
+            if is_named(TierUsage::KEY) {
                 let value = node.environment.findings.tier_usage_report();
-                entries.extend(value.map(|value| report_entry(findings::TIER_USAGE_KEY, value)));
+                entries.extend(value.map(|value| report_entry(TierUsage::KEY, value)));
             }
             Ok(entries)
         }

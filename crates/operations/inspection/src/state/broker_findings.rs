@@ -1,8 +1,5 @@
-//! The problems that a Klamm broker reports about itself, such as a damaged segment.
-//!
-//! They are the values of two read-only broker keys. Apache Kafka does not know those keys, and
-//! returns none. The same request tells whether the broker can validate schemas, and its usage of
-//! tiered storage.
+//! Requests the [reports](config::reports) of a Klamm broker about itself, such as its damaged
+//! segments. The same request tells whether the broker has a balancer and can validate schemas.
 
 use anyhow::{Context, Result, bail};
 use client::TopicPartition;
@@ -12,17 +9,14 @@ use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use serde_json::Value;
+use config::reports::{Report, ReportedFinding};
 
 use super::TierUsage;
 use super::findings::{Finding, Severity};
 
 const BROKER: i8 = 4;
-const KEY: &str = "klamm.findings";
-const NOTES_KEY: &str = "klamm.notes";
 const REGISTRY_KEY: &str = "confluent.schema.registry.url";
 const BALANCER_KEY: &str = "klamm.balancer.mode";
-const TIER_USAGE_KEY: &str = "klamm.remote.storage.usage";
 
 /// The report of a broker about itself.
 pub struct Description {
@@ -37,7 +31,7 @@ pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<D
         resource_type: BROKER,
         resource_name: id.to_string().into(),
         configuration_keys: Some(
-            [KEY, NOTES_KEY, REGISTRY_KEY, TIER_USAGE_KEY, BALANCER_KEY].map(Into::into).into(),
+            [ReportedFinding::KEY, TierUsage::KEY, REGISTRY_KEY, BALANCER_KEY].map(Into::into).into(),
         ),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
@@ -46,34 +40,51 @@ pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<D
     if result.error_code != ErrorCode::NONE {
         bail!(Exception::of_code(result.error_code.0, None).message);
     }
-    let entries =
-        result.configs.iter().filter(|entry| entry.name == KEY || entry.name == NOTES_KEY);
-    let findings = entries.map(|entry| parse(id, entry.value.as_deref()?, entry.name == NOTES_KEY));
+    let entries = result.configs.iter().filter(|entry| entry.name == ReportedFinding::KEY);
+    let findings = entries.map(|entry| parse(id, entry.value.as_deref()?));
     // A key that is set but unknown has no type.
     let knows = |key| result.configs.iter().any(|it| it.name == key && it.config_type > 0);
     let (has_schema_registry, has_balancer) = (knows(REGISTRY_KEY), knows(BALANCER_KEY));
     let findings = findings.collect::<Option<Vec<_>>>().context("a finding is malformed")?;
-    let tier_usage = result.configs.iter().find(|entry| entry.name == TIER_USAGE_KEY);
+    let tier_usage = result.configs.iter().find(|entry| entry.name == TierUsage::KEY);
     let tier_usage = tier_usage.and_then(|entry| TierUsage::parse(entry.value.as_deref()?));
     Ok(Description { findings, has_schema_registry, has_balancer, tier_usage })
 }
 
-fn parse(broker_id: i32, json: &str, is_note: bool) -> Option<Finding> {
-    let object: Value = serde_json::from_str(json).ok()?;
-    let text = |field: &str| Some(object[field].as_str()?.replace(char::is_control, " "));
-    let is_critical = object["isCritical"].as_bool()?;
-    let pairs: Vec<(String, i32)> = serde_json::from_value(object["partitions"].clone()).ok()?;
+fn parse(broker_id: i32, json: &str) -> Option<Finding> {
+    let reported = ReportedFinding::parse(json)?;
+    let printable = |text: &str| text.replace(char::is_control, " ");
+    let partitions = reported.partitions.into_iter();
     Some(Finding {
-        severity: match (is_critical, is_note) {
+        severity: match (reported.is_critical, Severity::of(&reported.check)) {
             (true, _) => Severity::Critical,
-            (false, false) => Severity::Warning,
-            (false, true) => Severity::Info,
+            (false, Severity::Info) => Severity::Info,
+            (false, _) => Severity::Warning,
         },
-        check: text("check")?,
-        message: text("message")?,
-        next_step: text("nextStep")?,
+        check: printable(&reported.check),
+        message: printable(&reported.message),
+        next_step: printable(&reported.next_step),
         command: None,
         nodes: vec![broker_id],
-        partitions: pairs.into_iter().map(|(topic, id)| TopicPartition::new(topic, id)).collect(),
+        partitions: partitions.map(|(topic, index)| TopicPartition::new(topic, index)).collect(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_finding_that_is_not_critical_has_the_severity_of_its_check() {
+        let severity = |check: &str, is_critical| {
+            let json = format!(
+                r#"{{"check":"{check}","isCritical":{is_critical},
+                    "message":"","nextStep":"","partitions":[]}}"#
+            );
+            parse(1, &json).unwrap().severity
+        };
+        assert_eq!(severity("unbalanced", false), Severity::Info);
+        assert_eq!(severity("of-a-later-release", false), Severity::Warning);
+        assert_eq!(severity("unbalanced", true), Severity::Critical);
+    }
 }

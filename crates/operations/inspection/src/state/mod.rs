@@ -9,7 +9,6 @@ pub mod findings;
 mod log_dirs;
 mod single_replicas;
 mod snapshot;
-mod tier_usage;
 mod topology;
 mod transactions;
 mod transfers;
@@ -20,7 +19,7 @@ use client::probe::join_all;
 
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
 pub use snapshot::{BrokerReport, Snapshot};
-pub use tier_usage::TierUsage;
+pub use config::reports::TierUsage;
 pub use topology::{Broker, PartitionState, Topology};
 pub use transactions::{
     CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at, require_all_ids,
