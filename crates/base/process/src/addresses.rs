@@ -29,7 +29,8 @@ mod tests {
     fn addresses_are_written_as_commands_take_them() {
         let line = r#"{"scope":"","beginTicks":1,"state":"ready","startedMs":1,"configFile":null,
             "nodeId":7,"roles":["broker"],"logDirs":["/data"],"metadataLogDir":"/data",
-            "clusterId":"c","listeners":[{"name":"PLAINTEXT","host":"::1","port":9092}]}"#;
+            "clusterId":"c","listeners":[{"name":"PLAINTEXT","host":"::1","port":9092,
+            "isForControllers":false}]}"#;
         let statement = Statement::of_line(line).unwrap();
         let expected = ("[::1]:9092".to_owned(), "PLAINTEXT of node 7".to_owned());
         assert_eq!(of_node(&statement, false), [expected]);

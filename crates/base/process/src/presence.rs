@@ -9,15 +9,13 @@
 
 use std::fs::File;
 use std::io::Write;
-use std::path::{Path, absolute};
+use std::path::Path;
 
 use anyhow::{Context, Result};
 use net::clock;
 use net::transport::Address;
 
-use crate::statement::{
-    Condition, ListenerStatement, NodeStatement, Phase, ServingStatement, Statement,
-};
+use crate::statement::{published_path, Condition, ListenerStatement, NodeStatement, Phase, ServingStatement, Statement};
 use crate::{environment, platform};
 
 
@@ -120,13 +118,12 @@ impl Published {
         config_file: Option<&Path>,
         variables: &[(String, String)],
     ) -> Result<Self> {
-        let config_file = config_file.map(absolute).transpose();
         let statement = Statement {
             phase: Phase::Starting,
             scope: scope(variables),
             begin_ticks: platform::own_begin_ticks().context("read start time")?,
             started_ms: clock::wall_ms().try_into().unwrap_or_default(),
-            config_file: config_file.context("read working directory")?,
+            config_file: config_file.map(published_path),
             node: None,
             serving: None,
             condition: None,

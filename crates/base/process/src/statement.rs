@@ -1,36 +1,42 @@
-//! The statement of a node about itself, for the commands that look for it: a line of JSON.
-//!
-//! Not the job of this module: where the line is kept (`presence`) and how it is found (`running`).
+//! The statement that a server publishes about itself for the commands that look for it. A
+//! statement is one line of JSON.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use net::transport::Address;
-use serde_json::{Map, Value, json};
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 
-/// Everything that a node says of itself.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Everything that a server publishes about itself.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Statement {
+    #[serde(rename = "state")]
     pub phase: Phase,
-    /// Which commands it is for, see [`crate::presence::SCOPE`].
+    /// The value of `KLAMM_SCOPE`. A command finds only the servers that have its own scope.
     pub scope: String,
-    /// When the process began, in a unit that depends on the operating system: together with the
-    /// pid, nothing else has that.
-    pub(crate) begin_ticks: u64,
-    /// When the process began, in milliseconds since 1970.
+    /// The start time of the process, in a unit of the operating system. It tells the process from
+    /// an earlier process with the same pid.
+    pub begin_ticks: u64,
+    /// The start time of the process, in milliseconds since 1970.
     pub started_ms: u64,
-    /// The `server.properties`, if there is one; absolute.
+    /// The absolute path of the configuration file, if there is one.
     pub config_file: Option<PathBuf>,
-    /// Known once the configuration was read.
+    /// None until a node has read its configuration.
+    #[serde(flatten)]
     pub node: Option<NodeStatement>,
-    /// Known once the node is ready.
+    /// None until the server is ready.
+    #[serde(flatten)]
     pub serving: Option<ServingStatement>,
-    /// Known once the node is ready, with absolute paths. Earlier versions do not publish it.
+    /// None until a node is ready.
+    #[serde(flatten)]
     pub condition: Option<Condition>,
 }
 
 /// The state of a running node's disks and quorum.
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct Condition {
     pub offline_log_dirs: Vec<PathBuf>,
     /// None if the node is not a controller.
@@ -38,138 +44,80 @@ pub struct Condition {
     pub has_active_controller: bool,
 }
 
-/// Phases in the life of a node.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+/// The phases in the life of a server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
 pub enum Phase {
     Starting,
     Ready,
-    /// It runs, and the cluster has removed its broker. Earlier versions of the commands do not
-    /// know that and take it for ready.
+    /// The node is running, but the cluster has removed its broker.
     Unregistered,
     Stopping,
-    /// Held by SIGSTOP or Ctrl+Z. It cannot say so itself: the commands ask the system.
+    /// SIGSTOP or Ctrl+Z has stopped the process. The commands learn this from the system.
     Suspended,
 }
 
-/// Facts from the configuration of a node.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// Facts from the configuration of a node. The paths are absolute.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct NodeStatement {
     pub node_id: i32,
     /// `broker`, `controller` or both, in this order.
     pub roles: Vec<String>,
-    /// Absolute.
     pub log_dirs: Vec<PathBuf>,
-    /// Absolute; often one of those.
     pub metadata_log_dir: PathBuf,
 }
 
-/// Facts about a node that serves.
-#[derive(Debug, Clone, PartialEq, Eq)]
+/// The cluster and the advertised listeners of a server that is ready.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ServingStatement {
     pub cluster_id: String,
-    /// As others are told to reach it.
     pub listeners: Vec<ListenerStatement>,
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
 pub struct ListenerStatement {
     pub name: String,
+    #[serde(flatten, with = "AddressFields")]
     pub address: Address,
-    /// Whether controllers are reached there, and no brokers.
+    /// Whether this is a controller's listener instead of a broker's.
     pub is_for_controllers: bool,
 }
 
-/// Keys that are only for the commands; the others are shown by `klamm server status --json`.
-const SCOPE: &str = "scope";
-const BEGIN_TICKS: &str = "beginTicks";
-const IS_UNREGISTERED: &str = "isUnregistered";
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Address")]
+struct AddressFields {
+    host: String,
+    port: u16,
+}
 
-const IS_FOR_CONTROLLERS: &str = "isForControllers";
+/// The keys that `klamm server status --output json` shows.
+const PUBLIC_KEYS: [&str; 12] = [
+    "state", "startedMs", "configFile", "nodeId", "roles", "logDirs", "metadataLogDir", "clusterId", "listeners", "offlineLogDirs", "isVoter", "hasActiveController",
+];
 
 impl Statement {
-    /// The statement of a line; none if it is no line of a node.
-    pub(crate) fn of_line(line: &str) -> Option<Self> {
+    /// Reads a line, or returns `None` if the line is not a complete statement.
+    pub fn of_line(line: &str) -> Option<Self> {
         let value: Value = serde_json::from_str(line).ok()?;
-        let text = |key: &str| Some(value.get(key)?.as_str()?.to_owned());
-        let number = |key: &str| value.get(key)?.as_u64();
-        let node = value.get("nodeId")?.as_i64();
-        let node = node.map(|node_id| {
-            Some(NodeStatement {
-                node_id: node_id.try_into().ok()?,
-                roles: texts(value.get("roles")?)?,
-                log_dirs: texts(value.get("logDirs")?)?.into_iter().map(PathBuf::from).collect(),
-                metadata_log_dir: text("metadataLogDir")?.into(),
-            })
-        });
-        let serving = text("clusterId").map(|cluster_id| {
-            let listeners = value.get("listeners")?.as_array()?.iter();
-            Some(ServingStatement {
-                cluster_id,
-                listeners: listeners.map(ListenerStatement::of).collect::<Option<_>>()?,
-            })
-        });
-        let flag = |key: &str| value.get(key)?.as_bool();
-        let condition = value.get("offlineLogDirs").and_then(texts).map(|paths| Condition {
-            offline_log_dirs: paths.into_iter().map(PathBuf::from).collect(),
-            is_voter: flag("isVoter"),
-            has_active_controller: flag("hasActiveController") == Some(true),
-        });
-        let phase = match value.get(IS_UNREGISTERED) {
-            Some(Value::Bool(true)) => Phase::Unregistered,
-            _ => Phase::from_name(&text("state")?)?,
-        };
-        Some(Self {
-            phase,
-            scope: text(SCOPE)?,
-            begin_ticks: number(BEGIN_TICKS)?,
-            started_ms: number("startedMs")?,
-            config_file: text("configFile").map(PathBuf::from),
-            // A part is absent or complete.
-            node: node.map_or(Some(None), |part| part.map(Some))?,
-            serving: serving.map_or(Some(None), |part| part.map(Some))?,
-            condition,
-        })
+        let statement = Self::deserialize(&value).ok()?;
+        // Serde takes a malformed part for an absent one.
+        let is_whole = value["nodeId"].is_null() == statement.node.is_none()
+            && value["clusterId"].is_null() == statement.serving.is_none();
+        is_whole.then_some(statement)
     }
 
-    /// As one line, with its end.
+    /// Returns the statement as one line, including the line break.
     pub(crate) fn to_line(&self) -> String {
-        let mut object = self.to_public();
-        object.insert(SCOPE.to_owned(), json!(self.scope));
-        object.insert(BEGIN_TICKS.to_owned(), json!(self.begin_ticks));
-        if self.phase == Phase::Unregistered {
-            object.insert("state".to_owned(), json!(Phase::Ready.to_string()));
-            object.insert(IS_UNREGISTERED.to_owned(), json!(true));
-        }
-        format!("{}\n", Value::Object(object))
+        format!("{}\n", self.to_value())
     }
 
-    /// The keys for users. All of them are there; those that are not known yet are null.
-    pub(crate) fn to_public(&self) -> Map<String, Value> {
-        let node = self.node.as_ref();
-        let serving = self.serving.as_ref();
-        let condition = self.condition.as_ref();
-        let paths =
-            |paths: &[PathBuf]| paths.iter().map(|path| path_text(path)).collect::<Vec<_>>();
-        let listeners = |serving: &ServingStatement| {
-            let listeners = serving.listeners.iter();
-            listeners.map(ListenerStatement::to_json).collect::<Vec<_>>()
-        };
-        let pairs = [
-            ("state", json!(self.phase.to_string())),
-            ("startedMs", json!(self.started_ms)),
-            ("configFile", json!(self.config_file.as_deref().map(path_text))),
-            ("nodeId", json!(node.map(|node| node.node_id))),
-            ("roles", json!(node.map(|node| &node.roles))),
-            ("logDirs", json!(node.map(|node| paths(&node.log_dirs)))),
-            ("metadataLogDir", json!(node.map(|node| path_text(&node.metadata_log_dir)))),
-            ("clusterId", json!(serving.map(|each| &each.cluster_id))),
-            ("listeners", json!(serving.map(listeners))),
-            ("offlineLogDirs", json!(condition.map(|it| paths(&it.offline_log_dirs)))),
-            ("isVoter", json!(condition.and_then(|it| it.is_voter))),
-            ("hasActiveController", json!(condition.map(|it| it.has_active_controller))),
-        ];
-        let pairs = pairs.map(|(key, value)| (key.to_owned(), value));
-        pairs.into_iter().collect()
+    /// Returns all keys for users. A value that is not known yet is null.
+    pub fn to_public(&self) -> Map<String, Value> {
+        let value = self.to_value();
+        PUBLIC_KEYS.into_iter().map(|key| (key.to_owned(), value[key].clone())).collect()
     }
 
     /// The name of the node in messages.
@@ -179,46 +127,21 @@ impl Statement {
             None => "a node".to_owned(),
         }
     }
+
+    fn to_value(&self) -> Value {
+        serde_json::to_value(self).expect("the paths of a statement are UTF-8")
+    }
 }
 
-impl Phase {
-    const ALL: [Self; 4] = [Self::Starting, Self::Ready, Self::Stopping, Self::Suspended];
-
-    fn from_name(name: &str) -> Option<Self> {
-        Self::ALL.into_iter().find(|each| each.to_string() == name)
-    }
+/// Returns a path as a statement has it: absolute, and valid UTF-8.
+pub fn published_path(path: &Path) -> PathBuf {
+    let absolute = std::path::absolute(path).unwrap_or_else(|_| path.to_owned());
+    absolute.to_string_lossy().into_owned().into()
 }
 
 impl fmt::Display for Phase {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
-        formatter.write_str(match self {
-            Self::Starting => "starting",
-            Self::Ready => "ready",
-            Self::Unregistered => "unregistered",
-            Self::Stopping => "stopping",
-            Self::Suspended => "suspended",
-        })
-    }
-}
-
-impl ListenerStatement {
-    fn of(value: &Value) -> Option<Self> {
-        let port = value.get("port")?.as_u64()?.try_into().ok()?;
-        Some(Self {
-            name: value.get("name")?.as_str()?.to_owned(),
-            address: Address::new(value.get("host")?.as_str()?, port),
-            // A node that began with an earlier version does not say it.
-            is_for_controllers: value.get(IS_FOR_CONTROLLERS) == Some(&Value::Bool(true)),
-        })
-    }
-
-    fn to_json(&self) -> Value {
-        json!({
-            "name": self.name,
-            "host": self.address.host,
-            "port": self.address.port,
-            IS_FOR_CONTROLLERS: self.is_for_controllers,
-        })
+        self.serialize(formatter)
     }
 }
 
@@ -227,16 +150,6 @@ impl fmt::Display for ListenerStatement {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}://{}", self.name, self.address)
     }
-}
-
-fn texts(value: &Value) -> Option<Vec<String>> {
-    let texts = value.as_array()?.iter();
-    let texts = texts.map(|text| text.as_str().map(str::to_owned));
-    texts.collect()
-}
-
-fn path_text(path: &Path) -> String {
-    path.display().to_string()
 }
 
 #[cfg(test)]

@@ -1,11 +1,9 @@
 //! Describes a node in the plain data of a [`process::statement::Statement`].
 
-use std::path::{Path, PathBuf, absolute};
-
+use process::statement::{published_path, Condition, ListenerStatement, NodeStatement, ServingStatement};
 use broker::node::Node;
 use config::BrokerConfig;
 use net::transport::Address;
-use process::statement::{Condition, ListenerStatement, NodeStatement, ServingStatement};
 
 pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
     let cluster_id = node.identity().cluster_id.clone();
@@ -14,7 +12,7 @@ pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
 
 pub(crate) fn condition(of_node: &broker::node::Condition) -> Condition {
     Condition {
-        offline_log_dirs: of_node.offline_log_dirs.iter().map(|path| whole(path)).collect(),
+        offline_log_dirs: of_node.offline_log_dirs.iter().map(|path| published_path(path)).collect(),
         is_voter: of_node.is_voter,
         has_active_controller: of_node.has_active_controller,
     }
@@ -27,14 +25,9 @@ pub(crate) fn node_statement(config: &BrokerConfig) -> NodeStatement {
     NodeStatement {
         node_id: node.id.0,
         roles: roles.map(|(_, name)| name.to_owned()).collect(),
-        log_dirs: node.log_dirs.iter().map(|path| whole(path)).collect(),
-        metadata_log_dir: whole(&node.metadata_log_dir),
+        log_dirs: node.log_dirs.iter().map(|path| published_path(path)).collect(),
+        metadata_log_dir: published_path(&node.metadata_log_dir),
     }
-}
-
-fn whole(path: &Path) -> PathBuf {
-    // Only an empty path has no absolute one, and no configuration has that.
-    absolute(path).unwrap_or_else(|_| path.to_owned())
 }
 
 pub(crate) fn advertised_listeners(node: &Node, config: &BrokerConfig) -> Vec<ListenerStatement> {

@@ -130,17 +130,10 @@ impl Wish {
 impl Part {
     pub(super) const ALL: [Self; 3] = [Self::Registry, Self::Worker, Self::Console];
 
-    /// The parts that a cluster has. A part without a file counts while it runs in the cluster's
-    /// directory, because version 0.4 started its parts that way.
+    /// The parts that a cluster has, each with its process if it is running.
     pub(super) fn of(cluster: &ClusterDirectory) -> Result<Vec<(Self, Option<RunningNode>)>> {
-        let mut parts = Vec::new();
-        for part in Self::ALL {
-            let process = part.process(cluster)?;
-            if process.is_some() || part.file(cluster).exists() {
-                parts.push((part, process));
-            }
-        }
-        Ok(parts)
+        let parts = Self::ALL.into_iter().filter(|part| part.file(cluster).exists());
+        parts.map(|part| Ok((part, part.process(cluster)?))).collect()
     }
 
     pub(super) const fn name(self) -> &'static str {
