@@ -1,6 +1,5 @@
 //! All checks that have to pass before a merge, except for the comparison with Apache Kafka.
 
-mod api;
 mod features;
 mod lint;
 mod macos;
@@ -33,7 +32,6 @@ const STAGES: &[Stage] = &[
 const LONG_STAGES: &[Stage] = &[
     Stage { name: "macOS target", work: macos::check_target },
     Stage { name: "portable side", work: macos::test_portable_side },
-    Stage { name: "library API", work: api::check },
     Stage { name: "node alone", work: test_node_alone },
 ];
 

@@ -39,7 +39,7 @@ use anyhow::{Result, bail};
 const USAGE: &str = "usage: cargo xtask <chore>
   tidy                     check what no compiler checks: layers, fences, sizes, names, pages
   ci                       the whole gate: format, tidy, dependencies, lints, tests, documentation
-  ci --full                the same, then the checks for macOS and of the libraries' API
+  ci --full                the same, then the checks for macOS and of a node alone
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
   rotation [--list] [--jobs N] [--budget SECONDS] [--limit SECONDS] [--background FILE]

@@ -15,7 +15,7 @@ use daemon::log_levels;
 use process::{CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url, environment};
 use protocol::sync::lock;
 use rest::https_acceptor;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 use security::{ConfigMap, Secret};
 use target::https::read_settings;
 use target::profiles::{Endpoint, Service};

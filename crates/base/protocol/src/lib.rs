@@ -56,5 +56,4 @@ pub use backoff::Backoff;
 #[doc(hidden)]
 pub use collect::Collect;
 pub use error_code::ErrorCode;
-pub use java::{number as java_number, properties};
 pub use uuid::Uuid;

@@ -28,7 +28,6 @@ mod setting;
 pub mod tls;
 
 pub use config_map::ConfigMap;
-pub use java::text_file;
 pub use principal::Principal;
 pub use secret::{HIDDEN, Secret};
 pub use security_protocol::SecurityProtocol;

@@ -30,7 +30,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if let (Server::Node(node), [path]) = (plan.server, &files[..]) {
         let mut text = String::new();
         for (key, value) in &node.properties {
-            protocol::properties::append(&mut text, key, value);
+            java::properties::append(&mut text, key, value);
         }
         for path in [path, &format!("{path}{COPY_SUFFIX}")] {
             let file =

@@ -16,7 +16,7 @@ use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::SERVICE_NAME;
 use security::sasl::{LoginConfig, Mechanism, reject_java_classes};
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 use security::tls::TlsConfig;
 use security::{SecurityProtocol, SettingError};
 

@@ -26,5 +26,5 @@ pub fn tls_settings(values: &Values) -> Result<ConfigMap> {
 pub fn read_settings(path: &str) -> Result<ConfigMap> {
     let context = || format!("read {path}");
     let bytes = std::fs::read(path).with_context(context)?;
-    Ok(protocol::properties::parse_config(&bytes).with_context(context)?.into_iter().collect())
+    Ok(java::properties::parse_config(&bytes).with_context(context)?.into_iter().collect())
 }

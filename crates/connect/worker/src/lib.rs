@@ -20,10 +20,5 @@ pub use connect_api as api;
 pub use connect_hosts::run_if_child;
 pub use connect_tasks::WorkerMode;
 pub use properties_file::{read_properties, read_worker_properties};
-#[doc(hidden)]
-pub use rest::{Activity, Busy, OwnHosts, accept_connections, https_acceptor, new_connections};
-pub use rest::{
-    ConnectorDefinition, LogFilter, Method, RestClient, RestRequest, RestResponse, StatusCode,
-    path_segment,
-};
+pub use rest::{ConnectorDefinition, LogFilter};
 pub use worker::{DEFAULT_URL, Worker, WorkerSetup, plugins_with, run_with};

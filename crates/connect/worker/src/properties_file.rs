@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use connect_api::{ConfigMap, Error, Result};
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 /// Reads a file such as `client.properties`. Errors name the file and show none of its content.
 pub fn read_properties(path: &Path) -> Result<ConfigMap> {
@@ -20,7 +20,7 @@ pub fn read_worker_properties(path: &Path) -> Result<ConfigMap> {
 }
 
 pub(crate) fn parse_properties(bytes: &[u8]) -> Result<ConfigMap> {
-    let properties = protocol::properties::parse_config(bytes);
+    let properties = java::properties::parse_config(bytes);
     Ok(properties.map_err(|error| Error::config(error.to_string()))?.into_iter().collect())
 }
 

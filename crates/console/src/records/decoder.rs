@@ -8,7 +8,7 @@
 use std::sync::Arc;
 
 use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
-use protocol::java_number::{double, float};
+use java::number::{double, float};
 use protocol::records::RecordView;
 use schema::{Part, Registry};
 use serde::Deserialize;

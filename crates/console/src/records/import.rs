@@ -10,7 +10,7 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::{Header, Record};
-use security::text_file::{MalformedUtf16, to_utf8};
+use java::text_file::{MalformedUtf16, to_utf8};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use thiserror::Error;

@@ -78,7 +78,6 @@ mod voters;
 pub use self::security::{
     KerberosConfig, ListenerTls, OAuthConfig, SecuredListener, SecurityConfig,
 };
-pub use ::security::text_file::{MalformedUtf16, to_utf8};
 pub use balancer::{BalancerMode, BalancerSettings};
 pub use broker::{BrokerConfig, TopicsConfig};
 pub use change::ConfigChange;

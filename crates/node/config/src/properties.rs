@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 
-use protocol::properties;
+use java::properties;
 
 use crate::error::ConfigError;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 /// Reads Java's properties format; of a key that occurs twice, the later value counts.
 ///

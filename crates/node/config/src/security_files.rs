@@ -11,7 +11,7 @@ use security::SettingError;
 use security::jaas::{JaasFile, LoginContext, PLAIN_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 /// The directory in which the images look for relative names.
 const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";

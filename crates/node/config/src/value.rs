@@ -4,7 +4,7 @@
 
 use std::fmt;
 
-use protocol::java_number;
+use java::number as java_number;
 use security::{HIDDEN, Secret};
 
 use crate::endpoint::HostPort;

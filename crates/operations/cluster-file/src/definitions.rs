@@ -7,7 +7,7 @@ use anyhow::{Context, Result, ensure};
 use client::admin::{AclBinding, ClientQuotaEntity, ResourceType, ScramMechanism};
 use schema_formats::{Format, Level};
 use security::Secret;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 /// The version of the file format.
 pub(crate) const VERSION: &str = "1";

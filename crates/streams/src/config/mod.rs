@@ -19,8 +19,8 @@ use std::fmt;
 use std::path::Path;
 use std::sync::Arc;
 
-use protocol::properties::parse_config;
-use security::text_file::to_utf8;
+use java::properties::parse_config;
+use java::text_file::to_utf8;
 
 use crate::error::{BoxError, Error, ErrorKind, Result};
 use crate::handler::{Failure, Handlers, Response};

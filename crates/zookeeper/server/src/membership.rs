@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::str::FromStr;
 
-use protocol::properties;
+use java::properties;
 use storage::disk::{self, Disk};
 use znode::wire::{FORMAT_VERSION, Origin, Position, Zxid};
 

@@ -12,7 +12,7 @@ use metadata::image::{
     ConfigResource, MetadataImage, Provenance, QuotaEntity, ResourceKind, ScramMechanism,
     TopicImage,
 };
-use protocol::java_number;
+use java::number as java_number;
 
 use super::node::Node;
 use super::registrations;

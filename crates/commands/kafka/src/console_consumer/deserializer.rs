@@ -5,7 +5,7 @@
 use std::fmt::Display;
 use std::io::Write;
 
-use protocol::java_number;
+use java::number as java_number;
 
 /// A deserializer of `org.apache.kafka.common.serialization`.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

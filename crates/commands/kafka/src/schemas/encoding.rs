@@ -3,7 +3,7 @@
 use anyhow::{Context, Result, bail, ensure};
 use client::{Properties, Record};
 use schema::{Definition, Dynamic, Format, Part, Reference, Registry};
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 use super::settings::settings;
 

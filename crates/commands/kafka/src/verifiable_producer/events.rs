@@ -2,7 +2,7 @@
 
 use client::exception::Exception;
 use client::producer::RecordMetadata;
-use protocol::java_number;
+use java::number as java_number;
 use terminal::json_line::Object;
 
 use crate::support::json_fields::JsonFields;

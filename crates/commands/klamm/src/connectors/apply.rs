@@ -8,7 +8,8 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
-use connect::{ConnectorDefinition, Method, path_segment};
+use connect::ConnectorDefinition;
+use rest::{Method, path_segment};
 use process::Control;
 use protocol::Collect;
 use protocol::nearest::nearest;

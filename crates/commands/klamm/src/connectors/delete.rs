@@ -6,7 +6,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Context, Error, Result};
-use connect::Method;
+use rest::Method;
 use inspection::connector_resources::{DROP_WARNING, Resources, slot_name};
 use process::Control;
 use terminal::arguments::OptionSpec;

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::{Error, Result};
-use connect::Method;
+use rest::Method;
 use process::Control;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::{Context, Error, Result, ensure};
-use connect::Method;
+use rest::Method;
 use process::Control;
 use serde_json::Value;
 use serde_json::value::RawValue;

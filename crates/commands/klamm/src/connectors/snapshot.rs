@@ -7,7 +7,7 @@ use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Result, bail, ensure};
-use connect::{Method, path_segment};
+use rest::{Method, path_segment};
 use process::Control;
 use serde_json::{Value, json};
 use terminal::arguments::OptionSpec;

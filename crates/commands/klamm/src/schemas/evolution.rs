@@ -166,7 +166,7 @@ fn read_text(file: &str) -> Result<String> {
         } else {
             fs::read(file)?
         };
-        let text = String::from_utf8(security::text_file::to_utf8(&bytes)?.into_owned())?;
+        let text = String::from_utf8(java::text_file::to_utf8(&bytes)?.into_owned())?;
         Ok(text.trim_start_matches('\u{feff}').to_owned())
     };
     read().with_context(|| format!("read {file}"))

@@ -217,7 +217,7 @@ fn highest_ids(
 fn read_export(file: &str) -> Result<Vec<Value>> {
     let bytes =
         if file == "-" { io::read_to_string(io::stdin())?.into_bytes() } else { fs::read(file)? };
-    let bytes = security::text_file::to_utf8(&bytes)?;
+    let bytes = java::text_file::to_utf8(&bytes)?;
     let text = std::str::from_utf8(&bytes)?.trim_start_matches('\u{feff}');
     let mut lines =
         serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>()?;

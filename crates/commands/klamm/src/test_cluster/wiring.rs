@@ -66,7 +66,7 @@ pub(super) fn copy_shared_settings(from: &ClusterNode, to: &ClusterNode) -> Resu
 pub(super) fn update_file(file: &Path, settings: &[(&str, String)]) -> Result<bool> {
     let (current, mut text) = (target::cluster::file(&file.to_string_lossy())?, String::new());
     for (key, value) in settings.iter().filter(|(key, value)| current.get(*key) != Some(value)) {
-        protocol::properties::append(&mut text, key, value);
+        java::properties::append(&mut text, key, value);
     }
     if !text.is_empty() {
         let written =

@@ -4,7 +4,7 @@
 
 use std::fmt::{Display, Formatter, Result};
 
-use protocol::java_number;
+use java::number as java_number;
 
 use super::{Schema, Struct, Type, Value, logical};
 

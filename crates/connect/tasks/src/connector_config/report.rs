@@ -77,7 +77,7 @@ fn shown_value(key: &ConfigKey, resolved: &Resolved) -> Option<String> {
         ConfigValue::Password(_) => return Some("[hidden]".to_owned()),
         ConfigValue::Boolean(value) => value.to_string(),
         ConfigValue::Integer(value) => value.to_string(),
-        ConfigValue::Double(value) => protocol::java_number::double(value),
+        ConfigValue::Double(value) => java::number::double(value),
         ConfigValue::String(text) => text,
         ConfigValue::List(items) => items.join(","),
     };

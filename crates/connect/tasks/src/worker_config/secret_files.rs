@@ -7,7 +7,7 @@ use std::{env, fs};
 use connect_api::FileAccess;
 use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JavaOptions, KRB5_FILE};
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 use super::WorkerConfig;
 

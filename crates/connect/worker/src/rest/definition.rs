@@ -6,7 +6,7 @@ use std::path::Path;
 
 use connect_api::{ConfigMap, Error, Result};
 use connect_core::TargetState;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 use serde::de::{self, DeserializeOwned, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::json;

@@ -10,7 +10,6 @@ use net::transport::{Acceptor, Address, Transport};
 use protocol::address::split_host_port;
 use security::tls::ClientAuth;
 
-use super::adapters::https_acceptor;
 use super::authentication::PASSWORD_FILE;
 
 pub(super) struct Listener {
@@ -36,7 +35,8 @@ pub(super) async fn listen(
         let (tls, client_auth) = match scheme.to_ascii_lowercase().as_str() {
             "http" => None,
             "https" => {
-                Some(https_acceptor(&connect_tasks::listener_settings(config.originals(), key))?)
+                let settings = connect_tasks::listener_settings(config.originals(), key);
+Some(rest::https_acceptor(&settings).map_err(|error| Error::config(error.to_string()))?)
             }
             _ => return Err(invalid().into()),
         }

@@ -4,7 +4,6 @@
 //!
 //! Invariant: bodies and credentials are never logged.
 
-mod adapters;
 mod api;
 mod authentication;
 mod browsers;
@@ -22,15 +21,11 @@ mod service;
 #[cfg(test)]
 mod tests;
 
-pub use adapters::{RestClient, https_acceptor};
 pub(crate) use api::{Api, Services, Startup};
 pub(crate) use authentication::requires_password;
 pub use definition::ConnectorDefinition;
 pub(crate) use listeners::parse_address;
 pub use loggers::LogFilter;
 pub(crate) use loggers::Loggers;
-pub use rest::{
-    Activity, Busy, Method, OwnHosts, RestRequest, RestResponse, StatusCode, accept_connections,
-    new_connections, path_segment,
-};
+pub(crate) use peers::plugin_directory;
 pub(crate) use server::RestServer;

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeSet;
 
+use rest::{RestClient, RestRequest, path_segment};
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use connect_api::{Bytes, Error, async_trait};
@@ -12,9 +13,7 @@ use connect_tasks::host::PluginInfo;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Method, StatusCode, Uri};
 use protocol::Collect;
-use rest::{RestRequest, path_segment};
 
-use super::adapters::RestClient;
 use super::definition::parse_json;
 use super::request::Parameters;
 use super::response::{RestError, RestResult};
@@ -62,13 +61,11 @@ fn select(headers: &HeaderMap, names: impl IntoIterator<Item = HeaderName>) -> H
     names.into_iter().filter_map(|name| headers.get(&name).map(|it| (name, it.clone()))).collect()
 }
 
-impl RestClient {
-    /// The client that lists plugins. It is separate, so that no forwarded request gains its login.
-    pub(crate) fn plugin_directory(&self, config: &WorkerConfig) -> Self {
-        match config.password("klamm.rest.peer.credentials") {
-            Some(credentials) => self.clone().with_credentials(credentials),
-            None => self.clone(),
-        }
+/// The client that lists plugins. It is separate, so that no forwarded request gains its login.
+pub(crate) fn plugin_directory(client: &RestClient, config: &WorkerConfig) -> RestClient {
+    match config.password("klamm.rest.peer.credentials") {
+        Some(credentials) => client.clone().with_credentials(credentials),
+        None => client.clone(),
     }
 }
 
@@ -88,7 +85,7 @@ impl LeaderClient for RestClient {
                 request.headers.insert(name, value);
             }
         }
-        let response = self.send(&leader_url, request).await.map_err(|error| error.message)?;
+        let response = self.send(&leader_url, request).await.map_err(|error| error.to_string())?;
         if response.status.is_success() { Ok(()) } else { Err(response.error_message()) }
     }
 }
@@ -97,7 +94,8 @@ impl LeaderClient for RestClient {
 impl PluginDirectory for RestClient {
     async fn plugin_classes(&self, worker_url: &str) -> connect_api::Result<BTreeSet<String>> {
         let request = RestRequest::new(Method::GET, "/connector-plugins?connectorsOnly=false", "");
-        let response = self.send(worker_url, request).await?;
+        let response = self.send(worker_url, request).await;
+let response = response.map_err(|error| Error::retriable(error.to_string()))?;
         if !response.status.is_success() {
             return Err(Error::failed(response.error_message()));
         }

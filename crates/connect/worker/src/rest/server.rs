@@ -6,16 +6,15 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rest::{RestClient, Server, ServerOptions, new_connections};
 use connect_api::Result;
 use connect_tasks::WorkerConfig;
 use net::SpawnInSet;
 use net::transport::Transport;
-use rest::{Server, ServerOptions, new_connections};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
-use super::adapters::RestClient;
 use super::api::Api;
 use super::browsers::BrowserCheck;
 use super::service::{Policy, Service};

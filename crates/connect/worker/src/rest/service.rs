@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rest::{RestClient, Activity, Users};
 use axum::Router;
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -21,13 +22,11 @@ use hyper::service::Service as _;
 use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::service::TowerToHyperService;
 use net::{BoxFuture, http};
-use rest::{Activity, Users};
 use security::java_options::JavaOptions;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;
 use tracing::{debug, info};
 
-use super::adapters::RestClient;
 use super::api::Api;
 use super::authentication::load_users;
 use super::browsers::BrowserCheck;

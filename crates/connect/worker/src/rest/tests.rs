@@ -4,6 +4,7 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rest::RestClient;
 use connect_api::{ConfigMap, Result};
 use connect_tasks::{WorkerConfig, WorkerMode};
 use net::tls::TlsConnector;
@@ -19,7 +20,7 @@ use tracing_subscriber::filter::Targets;
 use tracing_subscriber::{Registry, reload};
 
 use super::authentication::{PASSWORD_FILE, load_users};
-use super::{Api, Loggers, RestClient, RestServer, Startup};
+use super::{Api, Loggers, RestServer, Startup};
 
 struct Fixture {
     server: RestServer,

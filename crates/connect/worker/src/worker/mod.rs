@@ -14,19 +14,17 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rest::{RestClient, MetricsEndpoint};
 use connect_api::drops::Drops;
 use connect_api::{ConfigMap, Error, Plugin, Plugins, Result};
 use connect_hosts::{HostSetup, RoutingHost};
 use connect_tasks::{WorkerConfig, WorkerMode, open_offset_store};
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use rest::MetricsEndpoint;
 use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::herder::{Health, Herder, HerderParts};
-use crate::rest::{
-    Api, ConnectorDefinition, LogFilter, Loggers, RestClient, RestServer, Services, Startup,
-};
+use crate::rest::{Api, ConnectorDefinition, LogFilter, Loggers, RestServer, plugin_directory, Services, Startup};
 
 pub use defaults::DEFAULT_URL;
 pub use program::run_with;
@@ -188,7 +186,7 @@ impl Worker {
             url: self.server.url.clone(),
             host: host.clone(),
             leader_client: Arc::new(self.client.clone()),
-            plugin_directory: Arc::new(self.client.plugin_directory(&self.config)),
+            plugin_directory: Arc::new(plugin_directory(&self.client, &self.config)),
             set_logger_level: Box::new(move |name, level| _ = loggers.set_level(name, level)),
             drops,
         });

@@ -45,7 +45,7 @@ pub enum MalformedFile {
     },
     /// A line of a properties file has an invalid `\u` escape.
     #[error(transparent)]
-    Escape(#[from] protocol::properties::InvalidEscape),
+    Escape(#[from] java::properties::InvalidEscape),
     /// The number of entries differs from the count in the file's header.
     #[error("{announced} entries are announced, {found} were found")]
     EntryCount {

@@ -7,7 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use protocol::{Uuid, properties};
+use protocol::Uuid;
+use java::properties;
 
 use super::{MalformedFile, WholeFile};
 

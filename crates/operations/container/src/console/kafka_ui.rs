@@ -248,7 +248,7 @@ fn report_unused(settings: &Settings, warnings: &mut Vec<String>) -> Result<()> 
 fn add_file(plan: &mut ConsolePlan, option: &'static str, properties: &Properties) {
     let mut text = String::new();
     for (key, value) in properties {
-        protocol::properties::append(&mut text, key, value);
+        java::properties::append(&mut text, key, value);
     }
     if !text.is_empty() {
         plan.files.insert(option, Secret::new(text));

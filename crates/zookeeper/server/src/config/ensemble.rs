@@ -14,7 +14,7 @@ use std::path::Path;
 
 use net::transport::Address;
 use protocol::Collect;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 use super::error::ConfigError;
 use super::images::ID_VARIABLES;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use protocol::properties::{parse, parse_config};
+use java::properties::{parse, parse_config};
 use security::ConfigMap;
 use security::java_options::JavaOptions;
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 
 use super::error::ConfigError;
 use super::properties::Properties;

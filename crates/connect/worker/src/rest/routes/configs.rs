@@ -6,13 +6,10 @@ use hyper::header::LOCATION;
 use hyper::{HeaderMap, StatusCode};
 use protocol::Collect;
 use serde::Serialize;
+use rest::path_segment;
 
-use crate::herder::{
-    ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Herder, HerderError,
-    HerderResult,
-};
+use crate::herder::{ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Herder, HerderError, HerderResult};
 use crate::rest::definition::{ConnectorDefinition, CreateRequest, Entries};
-use crate::rest::path_segment;
 use crate::rest::peers::signature;
 use crate::rest::request::{Json, Parameters, Segments};
 use crate::rest::response::{Fields, RestError, RestResult, json_response};

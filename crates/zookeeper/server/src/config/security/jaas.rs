@@ -12,7 +12,7 @@ use security::Secret;
 use security::jaas::{JaasFile, KERBEROS_MODULE, LoginContext, PLAIN_MODULE, SCRAM_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::{KerberosLogin, Keytab};
-use security::text_file::to_utf8;
+use java::text_file::to_utf8;
 use znode::digest_md5::{Login, Users};
 
 use super::bitnami;
