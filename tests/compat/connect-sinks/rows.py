@@ -269,7 +269,7 @@ def idle_offset_of_an_earlier_release_gets_its_topic_id(stage: Stage) -> None:
         INSERT INTO idle_offsets VALUES ('idle', 'idle', 0, 1, 1)""")
     stage.produce("idle", [keyed(0, a=1)])
     stage.jdbc_sink("idle", EXACTLY_ONCE | {"klamm.offsets.table": "idle_offsets"})
-    stage.expect_rows("SELECT count(topic_id) FROM idle_offsets WHERE identified_offset = 1", "1")
+    stage.expect_rows("SELECT count(topic_id) FROM idle_offsets WHERE next_offset = 1", "1")
 
 
 def one_of_two_topics_is_recreated(stage: Stage) -> None:

@@ -4,8 +4,7 @@
 //! - A transaction first locks and reads the offsets of its partitions. It thereby waits for a
 //!   commit whose response was lost, and skips what that commit has written.
 //! - Opening a partition or altering its offset changes its epoch, which fences the former task.
-//! - An offset is stored with the identity of its log. Earlier releases change only the offset,
-//!   so the identity counts only while `identified_offset` equals it.
+//! - An offset is stored with the identity of its log. Altering the offset clears the identity.
 
 use std::collections::BTreeMap;
 
@@ -20,14 +19,14 @@ use crate::config::SinkConfig;
 
 /// The columns that [`parse_positions`] reads, of which the identity is optional.
 const POSITION: &str = "topic, partition, coalesce(next_offset, -1), epoch";
-const IDENTITY: &str = ", CASE WHEN identified_offset = next_offset THEN topic_id END, \
-    CASE WHEN identified_offset = next_offset THEN leader_epoch END";
-/// Stores the identity of a row of [`values`].
-const IDENTIFY: &str = ", topic_id = v.i, leader_epoch = v.e, identified_offset = v.o";
+const IDENTITY: &str = ", CASE WHEN next_offset >= 0 THEN topic_id END, \
+    CASE WHEN next_offset >= 0 THEN leader_epoch END";
+/// Stores the identity of a row of [`values`]. A repeated range keeps the epoch of the later offset.
+const IDENTIFY: &str =
+    ", topic_id = v.i, leader_epoch = CASE WHEN next_offset > v.o THEN leader_epoch ELSE v.e END";
 
 /// The columns that the table of an earlier release lacks.
-const IDENTITY_COLUMNS: [&str; 3] =
-    ["topic_id text", "leader_epoch int", "identified_offset bigint"];
+const IDENTITY_COLUMNS: [&str; 2] = ["topic_id text", "leader_epoch int"];
 
 const INEXACT_ADVICE: &str = ". The exact offsets are unknown, so edit the command \
     first: if the topic was recreated, add its other partitions that have an offset of the deleted \
@@ -243,7 +242,7 @@ impl StoredOffsets {
         let Self { table, connector, has_identity, .. } = &*self;
         let values = offsets.iter().map(|(it, offset)| (it, *offset, LogIdentity::default()));
         let (identity, identify) = match has_identity {
-            true => (IDENTITY, format!(", identified_offset = {winner}.identified_offset")),
+            true => (IDENTITY, format!(", topic_id = {winner}.topic_id, leader_epoch = {winner}.leader_epoch")),
             false => ("", String::new()),
         };
         let statement = format!(
@@ -263,7 +262,7 @@ impl StoredOffsets {
 async fn prepare_table(session: &Session, table: &str) -> Result<bool> {
     // Looked up first, because `IF NOT EXISTS` needs the privilege to create tables.
     match describe(session, table).await? {
-        Some(found) if found.0.contains_key("\"identified_offset\"") => return Ok(true),
+        Some(found) if found.0.contains_key("\"leader_epoch\"") => return Ok(true),
         Some(_) => {}
         None => {
             let statement = format!(
