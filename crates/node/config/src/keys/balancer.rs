@@ -1,6 +1,4 @@
 //! The keys of the balancer.
-//!
-//! Confluent's keys accept any text, because earlier releases started with any value of them.
 
 use super::*;
 
@@ -20,24 +18,26 @@ pub(super) const BALANCER_KEYS: &[ConfigKey] = keys! {
         "Topics that the balancer moves only to restore a missing replica. A name that ends with * \
          is a prefix.";
     #[internal]
-    "confluent.balancer.enable", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.enable", Boolean, Null, Any, ClusterWide, Used,
         "If true, klamm.balancer.mode defaults to heal.";
     #[internal]
-    "confluent.balancer.heal.uneven.load.trigger", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.heal.uneven.load.trigger", Text, Null,
+        OneOfIgnoringCase(&["EMPTY_BROKER", "ANY_UNEVEN_LOAD"]), ClusterWide, Used,
         "If ANY_UNEVEN_LOAD, confluent.balancer.enable selects the mode continuous.";
     #[internal]
-    "confluent.balancer.heal.broker.failure.threshold.ms", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.heal.broker.failure.threshold.ms", Long, Null, AtLeast(-1), ClusterWide,
+        Used,
         "Default of klamm.balancer.failure.threshold.ms.";
     #[internal]
-    "confluent.balancer.throttle.bytes.per.second", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.throttle.bytes.per.second", Long, Null, AtLeast(-2), ClusterWide, Used,
         "Default of klamm.balancer.throttle.bytes.per.second.";
     #[internal]
-    "confluent.balancer.disk.max.load", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.disk.max.load", Double, Null, UpTo(1.0), ClusterWide, Used,
         "Default of klamm.balancer.disk.max.load.";
     #[internal]
-    "confluent.balancer.exclude.topic.names", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.exclude.topic.names", List, Null, Any, ClusterWide, Used,
         "Names that are added to klamm.balancer.exclude.topics.";
     #[internal]
-    "confluent.balancer.exclude.topic.prefixes", Text, Null, Any, ClusterWide, Used,
+    "confluent.balancer.exclude.topic.prefixes", List, Null, Any, ClusterWide, Used,
         "Prefixes that are added to klamm.balancer.exclude.topics.";
 };

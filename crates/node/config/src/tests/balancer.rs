@@ -1,6 +1,9 @@
 //! The keys of the balancer.
 
+use std::collections::BTreeMap;
+
 use super::*;
+use crate::{DynamicConfig, Scope};
 use crate::BalancerMode::{Advise, Continuous, Off};
 
 const CONFLUENT: &str = "confluent.balancer.enable=true
@@ -24,5 +27,16 @@ fn the_keys_of_confluent_apply_unless_our_own_keys_are_set() {
     assert_eq!(inherited.excluded_topics, ["a", "b", "c*"]);
     let own = config(&format!("{CONFLUENT}klamm.balancer.mode=off")).balancer;
     assert_eq!((own.mode, own.is_mode_inherited), (Off, false));
-    assert_eq!(config("confluent.balancer.disk.max.load=much").balancer, default);
+}
+
+#[test]
+fn a_bad_value_of_confluents_keys_is_refused_but_a_stored_one_does_not_stop_a_start() {
+    for name in ["enable", "heal.uneven.load.trigger", "disk.max.load"] {
+        let values = BTreeMap::from([(format!("confluent.balancer.{name}"), "much".to_owned())]);
+        let mut dynamic = DynamicConfig::new(config(""));
+        assert!(dynamic.check(Scope::Cluster, &values).is_err(), "{name}");
+        assert_eq!(dynamic.replace(Scope::Broker, &values).len(), 1, "{name}");
+        assert_eq!(dynamic.start_errors(), []);
+        assert_eq!(dynamic.config().balancer, config("").balancer);
+    }
 }
