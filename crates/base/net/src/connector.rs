@@ -12,6 +12,7 @@ use crate::oauth::{FetchError, Files, TokenSource};
 use crate::request_connection::{RequestConnection, RequestConnectionOptions, RequestError};
 use crate::timers::Timers;
 use crate::tls::TlsConnector;
+use crate::traffic::Traffic;
 use crate::transport::{Address, Connection, Transport};
 use security::sasl::{Credentials, Login, LoginConfig, Mechanism};
 use std::error::Error;
@@ -33,6 +34,7 @@ pub struct Connector {
     software_name: &'static str,
     observer: Option<Arc<dyn ConnectObserver>>,
     handshake: Option<Arc<dyn Handshake>>,
+    traffic: Option<Arc<Traffic>>,
 }
 
 /// A custom exchange that runs on each new connection before the TLS handshake and the first Kafka
@@ -110,8 +112,19 @@ impl Connector {
             security,
             software_name: NODE_SOFTWARE_NAME,
             observer: None,
-            handshake: None,
+            handshake: None, traffic: None,
         }
+    }
+
+    /// Counts the traffic of the connections that this connector and its clones open.
+    #[must_use]
+    pub fn counted(self) -> Self {
+        Self { traffic: Some(Arc::default()), ..self }
+    }
+
+    /// The totals so far, if the connector is [counted](Self::counted).
+    pub fn traffic(&self) -> Option<&Traffic> {
+        self.traffic.as_deref()
     }
 
     /// Makes each new connection use the latest settings in `security`. If the channel's sender is
@@ -193,6 +206,6 @@ impl Connector {
             connection =
                 secured.map_err(|source| RequestError::Tls { address: address.clone(), source })?;
         }
-        Ok(RequestConnection::start(connection, address, options, timers))
+        Ok(RequestConnection::start(connection, address, options, timers, self.traffic.clone()))
     }
 }

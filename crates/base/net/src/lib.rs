@@ -48,6 +48,7 @@ mod task;
 pub mod timers;
 pub mod timing_wheel;
 pub mod tls;
+pub mod traffic;
 pub mod transport;
 pub mod when_woken;
 

@@ -11,6 +11,7 @@ use crate::frame_budget::FrameBudget;
 use crate::framing::{FrameError, FrameReader, Progress};
 use crate::timers::{Sleep, Timers};
 use crate::tls::TlsError;
+use crate::traffic::Traffic;
 use crate::transport::{Address, Connection, Transport, WriteHalf};
 use protocol::ApiKey;
 use protocol::api_key::Request;
@@ -59,6 +60,7 @@ pub struct RequestConnection {
     failure: Failure,
     progress: Arc<Notify>,
     task: AbortHandle,
+    traffic: Option<Arc<Traffic>>,
 }
 
 /// An encoded request. The type is not generic, so the code that sends requests is compiled once
@@ -78,6 +80,7 @@ pub struct PendingResponse {
     version: i16,
     timeout: Sleep,
     failure: Failure,
+    traffic: Option<Arc<Traffic>>,
 }
 
 /// The error that ended a connection, if any.
@@ -153,7 +156,7 @@ impl RequestConnection {
         let timeout = options.connect_timeout;
         let attempt = |resolved| Self::connect(transport, address, resolved, timeout, timers);
         let connection = address_attempts::first_success(candidates, timers, attempt).await?;
-        Ok(Self::start(connection, address, &options, timers))
+        Ok(Self::start(connection, address, &options, timers, None))
     }
 
     /// Resolves the host of `address` to its IP addresses, and pairs each IP address with the port.
@@ -189,6 +192,7 @@ impl RequestConnection {
         address: &Address,
         options: &RequestConnectionOptions,
         timers: &Timers,
+        traffic: Option<Arc<Traffic>>,
     ) -> Self {
         let count_max = options.in_flight_count_max.clamp(1, Semaphore::MAX_PERMITS);
         let (outgoing, queue) = mpsc::channel(count_max);
@@ -206,6 +210,7 @@ impl RequestConnection {
             failure,
             progress,
             task: task.abort_handle(),
+            traffic,
         }
     }
 
@@ -234,14 +239,15 @@ impl RequestConnection {
         timeout: Duration,
     ) -> Result<PendingResponse, RequestError> {
         let RequestFrame { key, version, correlation_id, bytes } = request;
-        let mut timeout = self.timers.sleep(timeout);
+        let (mut timeout, size) = (self.timers.sleep(timeout), bytes.len());
         let frame = tokio::select! {
             biased;
             queued = self.enqueue_frame(correlation_id, bytes) => queued?,
             () = &mut timeout => return Err(RequestError::TimedOut(key)),
         };
-        let failure = self.failure.clone();
-        Ok(PendingResponse { frame, key, version, timeout, failure })
+        let (failure, traffic) = (self.failure.clone(), self.traffic.clone());
+        if let Some(traffic) = &traffic { traffic.requests.add(size); }
+        Ok(PendingResponse { frame, key, version, timeout, failure, traffic })
     }
 
     async fn enqueue_frame(
@@ -340,6 +346,7 @@ impl PendingResponse {
             frame = self.frame => frame.map_err(|_| self.failure.error())?,
             () = self.timeout => return Err(RequestError::TimedOut(key)),
         };
+        if let Some(traffic) = &self.traffic { traffic.responses.add(size_of::<i32>() + frame.len()); }
         let mut reader = Reader::new(&frame);
         ResponseHeader::decode(&mut reader, key.response_header_version(version))?;
         let body_position = frame.len() - reader.remaining();

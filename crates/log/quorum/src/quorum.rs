@@ -377,6 +377,11 @@ impl Quorum {
         self.raft(|raft| raft.voters().clone())
     }
 
+    /// Returns the totals of this node's requests to the voters, unless the node is the only voter.
+    pub fn traffic(&self) -> Option<&net::traffic::Traffic> {
+        self.others.as_ref()?.connector.traffic()
+    }
+
     pub fn voter_count(&self) -> usize {
         self.raft(|raft| raft.voters().count())
     }

@@ -574,13 +574,13 @@ families! {
     RAFT_COMMIT_LATENCY, Gauge, "kafka_server_raftmetrics_commit_latency_avg",
         "Average commit latency of metadata records over the last minute, in milliseconds.";
     RAFT_INCOMING_BYTES, Counter, "kafka_server_raftchannelmetrics_incoming_byte_total",
-        "Bytes received from other voters; not counted yet, so always 0.";
+        "Bytes of the responses received from other voters.";
     RAFT_OUTGOING_BYTES, Counter, "kafka_server_raftchannelmetrics_outgoing_byte_total",
-        "Bytes sent to other voters; not counted yet, so always 0.";
+        "Bytes of the requests sent to other voters.";
     RAFT_REQUESTS, Counter, "kafka_server_raftchannelmetrics_request_total",
-        "Requests sent to other voters; not counted yet, so always 0.";
+        "Requests sent to other voters.";
     RAFT_RESPONSES, Counter, "kafka_server_raftchannelmetrics_response_total",
-        "Responses received from other voters; not counted yet, so always 0.";
+        "Responses received from other voters.";
 
     CLIENT_METRICS_INSTANCE_COUNT, Gauge, "kafka_server_client_metrics_instance_count",
         "Client instances with a current or recent metrics subscription.";

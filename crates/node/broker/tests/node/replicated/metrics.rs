@@ -79,6 +79,14 @@ async fn brokers_observe_the_quorum() {
     assert_eq!(raft(&controller, "fetch_records_rate").await, Some(0.0));
     assert!(raft(&first, "fetch_records_rate").await.unwrap() > 0.0);
     assert_eq!(raft(&first, "append_records_rate").await, Some(0.0));
+    let channel = async |node: &Node, name: &str| {
+        value(node, &format!("kafka_server_raftchannelmetrics_{name}_total"), "").await.unwrap()
+    };
+    let (responses, requests) = (channel(&first, "response").await, channel(&first, "request").await);
+    assert!(responses > 0.0 && requests >= responses, "{requests} {responses}");
+    assert!(channel(&first, "outgoing_byte").await > 10.0 * requests);
+    assert!(channel(&first, "incoming_byte").await > 10.0 * responses);
+    assert_eq!(channel(&controller, "request").await, 0.0);
     for node in [first, second, controller] {
         node.stop().await;
     }

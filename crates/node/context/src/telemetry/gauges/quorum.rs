@@ -7,6 +7,7 @@ use crate::clock::Clock;
 use crate::telemetry::ControllerMetrics;
 use crate::telemetry::families;
 use exposition::Exposition;
+use net::traffic::Traffic;
 use quorum::Quorum;
 use raft::Role;
 use std::sync::Arc;
@@ -89,15 +90,12 @@ impl GaugeSource for QuorumGauges {
         ] {
             exposition.sample(family, &[], value);
         }
-        // The traffic between voters is not counted, so these metrics always report 0.
-        for family in [
-            &families::RAFT_INCOMING_BYTES,
-            &families::RAFT_OUTGOING_BYTES,
-            &families::RAFT_REQUESTS,
-            &families::RAFT_RESPONSES,
-        ] {
-            exposition.sample(family, &[], 0_u64);
-        }
+        let idle = Traffic::default();
+        let Traffic { requests, responses } = self.quorum.traffic().unwrap_or(&idle);
+        exposition.sample(&families::RAFT_INCOMING_BYTES, &[], responses.bytes());
+        exposition.sample(&families::RAFT_OUTGOING_BYTES, &[], requests.bytes());
+        exposition.sample(&families::RAFT_REQUESTS, &[], requests.count());
+        exposition.sample(&families::RAFT_RESPONSES, &[], responses.count());
     }
 }
 
