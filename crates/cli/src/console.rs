@@ -15,7 +15,6 @@ use daemon::log_levels;
 use process::{CONSOLE_PROCESS_NAME, Control, Presence, Starter, console_url, environment};
 use protocol::sync::lock;
 use rest::https_acceptor;
-use java::text_file::to_utf8;
 use security::{ConfigMap, Secret};
 use target::https::read_settings;
 use target::profiles::{Endpoint, Service};
@@ -196,9 +195,7 @@ fn token(path: Option<&str>) -> Result<Secret> {
     let Some(path) = path else {
         return Ok(Secret::new(net::nonce()));
     };
-    let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
-    let bytes = to_utf8(&bytes).with_context(|| format!("read {path}"))?;
-    let text = String::from_utf8_lossy(&bytes);
+    let text = terminal::text_file::read(path)?;
     let token = text.trim();
     ensure!(
         token.len() >= TOKEN_LENGTH_MIN

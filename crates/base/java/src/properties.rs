@@ -8,6 +8,8 @@
 use std::collections::BTreeMap;
 use std::fmt::Write as _;
 
+use crate::text_file::{self, NotText};
+
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 /// A `\u` escape that is not a character. The text is omitted, because it may be a secret.
@@ -18,14 +20,34 @@ pub struct InvalidEscape {
     pub line: usize,
 }
 
-/// The last value of each key of a configuration file. Unlike in Java, a file that is valid UTF-8
-/// is read as UTF-8.
+/// The error for a configuration file that cannot be read.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ConfigFileError {
+    #[error(transparent)]
+    Encoding(#[from] NotText),
+    #[error(transparent)]
+    Escape(#[from] InvalidEscape),
+}
+
+/// Returns the last value of each key of a configuration file.
 ///
 /// # Errors
-/// As [`parse`].
-pub fn parse_config(bytes: &[u8]) -> Result<BTreeMap<String, String>, InvalidEscape> {
-    let escaped = str::from_utf8(bytes).map(escape);
-    Ok(parse(escaped.as_ref().map_or(bytes, String::as_bytes))?.into_iter().collect())
+/// As [`parse_entries`].
+pub fn parse_config(bytes: &[u8]) -> Result<BTreeMap<String, String>, ConfigFileError> {
+    Ok(parse_entries(bytes)?.into_iter().collect())
+}
+
+/// Like [`parse`], but a file that is valid Unicode is read as Unicode. Any other file is
+/// ISO-8859-1, as in Kafka.
+///
+/// # Errors
+/// As [`parse`], and when the file has zero bytes.
+pub fn parse_entries(bytes: &[u8]) -> Result<Vec<(String, String)>, ConfigFileError> {
+    match text_file::decode(bytes) {
+        Ok(text) => Ok(parse(escape(&text).as_bytes())?),
+        Err(error) if bytes.contains(&0) => Err(error.into()),
+        Err(_) => Ok(parse(bytes)?),
+    }
 }
 
 /// The keys and values of a file, in its order; a key can occur more than once, and the last one

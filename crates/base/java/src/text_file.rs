@@ -1,49 +1,39 @@
-//! Text files as editors, shells and spreadsheets save them: with a byte-order mark, or in UTF-16,
-//! as PowerShell's `>` writes it.
+//! Decodes a text file. The file is UTF-8, unless it starts with the byte-order mark of UTF-16, as
+//! the output of PowerShell's `>` does.
 
-use std::borrow::Cow;
-
+use encoding_rs::UTF_8;
 use thiserror::Error;
 
-const UTF_8_MARK: &[u8] = b"\xef\xbb\xbf";
-
-/// A file that is not in the encoding that it begins in.
+/// The error for a file in another encoding.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-#[error("line {line} is not valid UTF-16, in which the file begins; save it as UTF-8")]
-pub struct MalformedUtf16 {
-    /// The line, counted from 1.
+#[error("line {line} is not UTF-8; save the file as UTF-8")]
+pub struct NotText {
+    /// The first line that cannot be decoded, counted from 1.
     pub line: usize,
 }
 
-/// Turns UTF-16 into UTF-8, and leaves a byte-order mark out. Bytes of any other encoding stay as
-/// they are.
+/// Returns the text of a file, without its byte-order mark.
 ///
 /// # Errors
-/// When a file begins as UTF-16 and does not go on so.
-pub fn to_utf8(bytes: &[u8]) -> Result<Cow<'_, [u8]>, MalformedUtf16> {
-    let (rest, unit): (_, fn([u8; 2]) -> u16) = match bytes {
-        [0xff, 0xfe, rest @ ..] => (rest, u16::from_le_bytes),
-        [0xfe, 0xff, rest @ ..] => (rest, u16::from_be_bytes),
-        // Without a mark: no text has a zero byte, and configurations begin in ASCII.
-        [first, 0, ..] if *first != 0 => (bytes, u16::from_le_bytes),
-        [0, second, ..] if *second != 0 => (bytes, u16::from_be_bytes),
-        _ => {
-            return Ok(Cow::Borrowed(bytes.strip_prefix(UTF_8_MARK).unwrap_or(bytes)));
-        }
-    };
-    let (pairs, odd) = rest.as_chunks();
-    let characters = char::decode_utf16(pairs.iter().copied().map(unit));
-    let mut text = String::with_capacity(pairs.len());
-    let line = |text: &str| 1 + text.matches('\n').count();
-    for character in characters {
-        let Ok(character) = character else {
-            return Err(MalformedUtf16 { line: line(&text) });
-        };
-        text.push(character);
-    }
-    match odd {
-        [] => Ok(Cow::Owned(text.into_bytes())),
-        _ => Err(MalformedUtf16 { line: line(&text) }),
+/// When the file is malformed, or has a zero byte, as UTF-16 without a mark does.
+pub fn decode(bytes: &[u8]) -> Result<String, NotText> {
+    let (text, _, is_malformed) = UTF_8.decode(bytes);
+    without(&text, if is_malformed { &['\0', char::REPLACEMENT_CHARACTER] } else { &['\0'] })
+}
+
+/// Like [`decode`], but replaces malformed bytes with U+FFFD, as Java's reader of JAAS files does.
+///
+/// # Errors
+/// When the file has a zero byte.
+pub fn decode_lossy(bytes: &[u8]) -> Result<String, NotText> {
+    without(&UTF_8.decode(bytes).0, &['\0'])
+}
+
+fn without(text: &str, refused: &[char]) -> Result<String, NotText> {
+    match text.find(refused) {
+        Some(at) => Err(NotText { line: 1 + text[..at].matches('\n').count() }),
+        // A program that does not know the mark may add a second one.
+        None => Ok(text.trim_start_matches('\u{feff}').to_owned()),
     }
 }
 
@@ -56,30 +46,23 @@ mod tests {
     }
 
     #[test]
-    fn every_way_to_save_a_text_gives_the_same() {
+    fn a_byte_order_mark_selects_the_encoding_and_is_no_text() {
         let text = "a=ü\r\nb=😀\n";
-        let check = |saved: &[u8]| assert_eq!(&*to_utf8(saved).unwrap(), text.as_bytes());
-        check(text.as_bytes());
-        check(&[UTF_8_MARK, text.as_bytes()].concat());
-        for bytes in [u16::to_le_bytes, u16::to_be_bytes] {
-            check(&utf_16(text, bytes));
-            check(&utf_16(&format!("\u{feff}{text}"), bytes));
+        let marked = format!("\u{feff}{text}");
+        let [little, big] = [u16::to_le_bytes, u16::to_be_bytes].map(|it| utf_16(&marked, it));
+        let twice = format!("\u{feff}{marked}");
+        for saved in [text.as_bytes(), marked.as_bytes(), twice.as_bytes(), &little, &big] {
+            assert_eq!(decode(saved).as_deref(), Ok(text));
         }
     }
 
     #[test]
-    fn other_bytes_stay_as_they_are() {
-        for bytes in [&b""[..], b"a", b"\xfc=1", b"\0\0"] {
-            assert_eq!(&*to_utf8(bytes).unwrap(), bytes);
-        }
-    }
-
-    #[test]
-    fn a_line_that_leaves_the_encoding_is_named() {
-        let mut saved = utf_16("a=1\nb=", u16::to_le_bytes);
-        saved.push(b'2');
-        assert_eq!(to_utf8(&saved), Err(MalformedUtf16 { line: 2 }));
-        saved.push(0xd8);
-        assert_eq!(to_utf8(&saved), Err(MalformedUtf16 { line: 2 }));
+    fn another_encoding_is_refused_with_its_line() {
+        assert_eq!(decode(b"a=1\nb=2\ngr\xf6\xdfe=3\n"), Err(NotText { line: 3 }));
+        assert_eq!(decode_lossy(&utf_16("a=1", u16::to_le_bytes)), Err(NotText { line: 1 }));
+        let mut cut = utf_16("\u{feff}a=1\nb=", u16::to_le_bytes);
+        cut.push(b'2');
+        assert_eq!(decode(&cut), Err(NotText { line: 2 }));
+        assert_eq!(decode_lossy(b"\xfc=1").as_deref(), Ok("\u{fffd}=1"));
     }
 }

@@ -193,9 +193,8 @@ impl std::fmt::Debug for ExternalAccount {
 }
 
 fn read(path: &std::path::Path) -> Result<String, BoxError> {
-    let failed = |error| format!("read {}: {error}", path.display());
-    let text = std::fs::read_to_string(path).map_err(failed)?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    let read = || Ok::<_, BoxError>(java::text_file::decode(&std::fs::read(path)?)?);
+    Ok(read().map_err(|error| format!("read {}: {error}", path.display()))?)
 }
 
 fn parse(text: &str) -> Result<Value, BoxError> {

@@ -25,7 +25,6 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 
 use java::properties::parse_config;
-use java::text_file::to_utf8;
 use security::java_options::JavaOptions;
 
 pub use dynamic::{DynamicResolver, Reach};
@@ -273,7 +272,7 @@ impl Provider {
                     return Ok(None);
                 };
                 let read = fs::read(&path).ok();
-                let read = read.and_then(|bytes| parse_config(&to_utf8(&bytes).ok()?).ok());
+                let read = read.and_then(|bytes| parse_config(&bytes).ok());
                 let mut properties = read.ok_or_else(|| {
                     let path = path.display();
                     ProviderError(format!("Could not read properties from file {path}"))

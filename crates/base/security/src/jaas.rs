@@ -128,7 +128,7 @@ impl JaasFile {
     /// # Errors
     /// When the text is malformed.
     pub fn parse(text: &str, properties: &JavaOptions) -> Result<Self, JaasError> {
-        let mut parser = Parser::new(text.trim_start_matches('\u{feff}'), Some(properties));
+        let mut parser = Parser::new(text, Some(properties));
         let mut sections = BTreeMap::new();
         loop {
             let name = match parser.next()? {
@@ -303,7 +303,7 @@ mod tests {
     #[test]
     fn a_file_has_sections_with_several_modules() {
         let text = format!(
-            "\u{feff}// users\r\nKafkaServer {{\n {PLAIN_MODULE} required username=\"admin\"\n \
+            "// users\r\nKafkaServer {{\n {PLAIN_MODULE} required username=\"admin\"\n \
              password=\"${{secret}}!\" user_admin=\"one\" user_bob=two;\n \
              {SCRAM_MODULE} REQUIRED username=other;\n \
              {PLAIN_MODULE} optional user_bob=three;\n}};\n\

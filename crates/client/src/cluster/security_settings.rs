@@ -16,7 +16,7 @@ use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::SERVICE_NAME;
 use security::sasl::{LoginConfig, Mechanism, reject_java_classes};
-use java::text_file::to_utf8;
+use java::text_file::decode_lossy;
 use security::tls::TlsConfig;
 use security::{SecurityProtocol, SettingError};
 
@@ -114,8 +114,8 @@ fn credentials(
 
 fn client_section(path: &Path, java_options: &JavaOptions) -> io::Result<LoginContext> {
     let bytes = read_file(path)?;
-    let bytes = to_utf8(&bytes).map_err(io::Error::other)?;
-    let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), java_options);
+    let text = decode_lossy(&bytes).map_err(io::Error::other)?;
+    let file = JaasFile::parse(&text, java_options);
     let section = file.map_err(io::Error::other)?.section(JAAS_SECTION).cloned();
     section.ok_or_else(|| io::Error::other(format!("it has no section {JAAS_SECTION}")))
 }

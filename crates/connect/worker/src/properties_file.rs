@@ -5,7 +5,6 @@ use std::fs;
 use std::path::Path;
 
 use connect_api::{ConfigMap, Error, Result};
-use java::text_file::to_utf8;
 
 /// Reads a file such as `client.properties`. Errors name the file and show none of its content.
 pub fn read_properties(path: &Path) -> Result<ConfigMap> {
@@ -28,5 +27,5 @@ pub(crate) fn parse_properties(bytes: &[u8]) -> Result<ConfigMap> {
 pub(crate) fn read_file<T>(path: &Path, parse: impl FnOnce(&[u8]) -> Result<T>) -> Result<T> {
     let invalid = |cause: &dyn Display| Error::config(format!("read {}: {cause}", path.display()));
     let bytes = fs::read(path).map_err(|error| invalid(&error))?;
-    parse(&to_utf8(&bytes).map_err(|error| invalid(&error))?).map_err(|error| invalid(&error))
+    parse(&bytes).map_err(|error| invalid(&error))
 }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
 use client::{Header, Record};
-use java::text_file::{MalformedUtf16, to_utf8};
+use java::text_file::{NotText, decode};
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Deserializer};
 use thiserror::Error;
@@ -47,7 +47,7 @@ pub(crate) enum ImportError {
     #[error("the file has no committed records")]
     Empty,
     #[error(transparent)]
-    Encoding(#[from] MalformedUtf16),
+    Encoding(#[from] NotText),
 }
 
 #[derive(Debug, Error)]
@@ -103,7 +103,7 @@ impl Import {
         }
         // Only a byte-order mark indicates UTF-16, because a value may contain zero bytes.
         let input = match input[..] {
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => &Bytes::from(to_utf8(input)?.into_owned()),
+            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => &Bytes::from(decode(input)?),
             _ => input,
         };
         let text = input.strip_prefix("\u{feff}".as_bytes()).unwrap_or(input);

@@ -11,7 +11,7 @@ use security::SettingError;
 use security::jaas::{JaasFile, LoginContext, PLAIN_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 
-use java::text_file::to_utf8;
+use java::text_file::decode_lossy;
 
 /// The directory in which the images look for relative names.
 const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";
@@ -119,6 +119,5 @@ fn variable<'a>(environment: &'a [(String, String)], name: &str) -> Option<&'a s
 
 fn read_text(path: &Path) -> Result<String, String> {
     let bytes = fs::read(path).map_err(|error| error.to_string())?;
-    let bytes = to_utf8(&bytes).map_err(|error| error.to_string())?;
-    Ok(String::from_utf8_lossy(&bytes).into_owned())
+    decode_lossy(&bytes).map_err(|error| error.to_string())
 }

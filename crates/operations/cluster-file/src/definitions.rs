@@ -7,7 +7,6 @@ use anyhow::{Context, Result, ensure};
 use client::admin::{AclBinding, ClientQuotaEntity, ResourceType, ScramMechanism};
 use schema_formats::{Format, Level};
 use security::Secret;
-use java::text_file::to_utf8;
 
 /// The version of the file format.
 pub(crate) const VERSION: &str = "1";
@@ -172,7 +171,7 @@ impl SecretSource {
                 (value.with_context(|| format!("the variable {name} is not set"))?, name.clone())
             }
             Self::File(path) => {
-                let text = read_text(path)?.trim_end_matches(['\r', '\n']).to_owned();
+                let text = terminal::text_file::read(path)?.trim_end_matches(['\r', '\n']).to_owned();
                 (text, path.display().to_string())
             }
         };
@@ -181,11 +180,3 @@ impl SecretSource {
     }
 }
 
-/// Reads a file in UTF-8 or UTF-16, without its byte order mark.
-pub(crate) fn read_text(path: &std::path::Path) -> Result<String> {
-    let read = || -> Result<String> {
-        let text = String::from_utf8(to_utf8(&std::fs::read(path)?)?.into_owned())?;
-        Ok(text.trim_start_matches('\u{feff}').to_owned())
-    };
-    read().with_context(|| format!("read {}", path.display()))
-}

@@ -243,7 +243,7 @@ fn version(node: &Node, directory: &Path) -> Result<Version> {
     let (text, suggested) = match (fields.read("file", Node::text)?, fields.get("schema")) {
         (Some(path), None) => {
             let text =
-                read_text(&directory.join(path)).map_err(|it| node.error(format!("{it:#}")))?;
+                terminal::text_file::read(&directory.join(path)).map_err(|it| node.error(format!("{it:#}")))?;
             (text, path.rsplit('.').next().and_then(format_of))
         }
         (None, Some(schema)) => (schema.text()?.to_owned(), None),

@@ -45,7 +45,7 @@ pub trait Machine {
     fn read_text(&self, path: &Path) -> Result<String> {
         let reading = || format!("read {}", path.display());
         let bytes = self.read(path).with_context(reading)?;
-        Ok(String::from_utf8_lossy(&java::text_file::to_utf8(&bytes).with_context(reading)?).into_owned())
+        java::text_file::decode_lossy(&bytes).with_context(reading)
     }
 }
 

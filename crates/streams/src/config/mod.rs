@@ -20,7 +20,6 @@ use std::path::Path;
 use std::sync::Arc;
 
 use java::properties::parse_config;
-use java::text_file::to_utf8;
 
 use crate::error::{BoxError, Error, ErrorKind, Result};
 use crate::handler::{Failure, Handlers, Response};
@@ -59,7 +58,7 @@ impl Config {
     /// If the file cannot be read, or has an invalid `\u` escape.
     pub fn from_file(path: impl AsRef<Path>) -> Result<Self> {
         let path = path.as_ref();
-        let read = || Ok(parse_config(&to_utf8(&std::fs::read(path)?)?)?);
+        let read = || Ok(parse_config(&std::fs::read(path)?)?);
         let values = read().map_err(|cause: BoxError| {
             Error::new(ErrorKind::Config, format!("read {}: {cause}", path.display()))
         })?;

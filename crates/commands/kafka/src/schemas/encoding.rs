@@ -3,7 +3,6 @@
 use anyhow::{Context, Result, bail, ensure};
 use client::{Properties, Record};
 use schema::{Definition, Dynamic, Format, Part, Reference, Registry};
-use java::text_file::to_utf8;
 
 use super::settings::settings;
 
@@ -124,6 +123,5 @@ impl Encoder {
 }
 
 fn read_file(path: &str) -> Result<String> {
-    let text = String::from_utf8(to_utf8(&std::fs::read(path)?)?.into_owned())?;
-    Ok(text.trim_start_matches('\u{feff}').to_owned())
+    Ok(java::text_file::decode(&std::fs::read(path)?)?)
 }

@@ -12,7 +12,8 @@ use std::fmt;
 use anyhow::{Result, anyhow};
 use client::TopicPartition;
 use serde_json::Value;
-use terminal::text_file::{self, TextError};
+use java::text_file::NotText;
+use terminal::text_file;
 use terminal::{Style, complain};
 
 use place::{Step, field_name, line_of};
@@ -47,7 +48,7 @@ struct FieldError {
 pub fn text(path: &str) -> Result<String> {
     text_file::read(path).map_err(|error| {
         let refusal = format!("Unable to read file {path}");
-        match error.downcast_ref::<TextError>() {
+        match error.downcast_ref::<NotText>() {
             Some(cause) => anyhow!("{refusal}: {cause}"),
             None => anyhow!(refusal),
         }

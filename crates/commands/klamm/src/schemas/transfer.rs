@@ -215,12 +215,9 @@ fn highest_ids(
 }
 
 fn read_export(file: &str) -> Result<Vec<Value>> {
-    let bytes =
-        if file == "-" { io::read_to_string(io::stdin())?.into_bytes() } else { fs::read(file)? };
-    let bytes = java::text_file::to_utf8(&bytes)?;
-    let text = std::str::from_utf8(&bytes)?.trim_start_matches('\u{feff}');
+    let text = terminal::text_file::read_or_input(file)?;
     let mut lines =
-        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>()?;
+        serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<Vec<Value>, _>>()?;
     let end = lines.pop().unwrap_or_default();
     ensure!(end["kind"] == "end" && end["count"] == lines.len(), "it is not a complete export");
     ensure!(end["formatVersion"] == FORMAT_VERSION, "it has the format of a later release");

@@ -7,7 +7,7 @@ use std::{env, fs};
 use connect_api::FileAccess;
 use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JavaOptions, KRB5_FILE};
-use java::text_file::to_utf8;
+use java::text_file::decode_lossy;
 
 use super::WorkerConfig;
 
@@ -91,8 +91,8 @@ fn of_jaas_file(options: &JavaOptions) -> Vec<PathBuf> {
     let Some(path) = options.jaas_file() else { return Vec::new() };
     let bytes = fs::read(path).unwrap_or_default();
     let mut files = vec![path.to_owned()];
-    if let Ok(bytes) = to_utf8(&bytes)
-        && let Ok(jaas) = JaasFile::parse(&String::from_utf8_lossy(&bytes), options)
+    if let Ok(text) = decode_lossy(&bytes)
+        && let Ok(jaas) = JaasFile::parse(&text, options)
     {
         let sections = ["KafkaClient", "KafkaConnect"].map(|name| jaas.section(name));
         files.extend(sections.into_iter().flatten().flat_map(of_login));

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use connect_api::{ConfigMap, Error, Result};
 use connect_core::TargetState;
-use java::text_file::to_utf8;
+use java::text_file::decode;
 use serde::de::{self, DeserializeOwned, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::json;
@@ -44,8 +44,8 @@ pub(super) struct Entries(pub Vec<(String, Option<String>)>);
 
 /// Parses JSON that may have a byte-order mark.
 pub(super) fn parse_json<T: DeserializeOwned>(bytes: &[u8]) -> Result<T> {
-    let text = to_utf8(bytes).map_err(|error| Error::config(error.to_string()))?;
-    serde_json::from_slice(&text).map_err(|error| Error::config(format!("Invalid JSON: {error}")))
+    let text = decode(bytes).map_err(|error| Error::config(error.to_string()))?;
+    serde_json::from_str(&text).map_err(|error| Error::config(format!("Invalid JSON: {error}")))
 }
 
 impl ConnectorDefinition {

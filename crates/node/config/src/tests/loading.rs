@@ -189,7 +189,7 @@ fn a_file_may_be_saved_by_windows() {
         assert_eq!((config, warnings), load_file(BASE).unwrap());
     }
     let refused = load_over(Base::File(&utf_16[..utf_16.len() - 1]), &[], &[]).unwrap_err();
-    let expected = "read configuration: line 6 is not valid UTF-16";
+    let expected = "read configuration: line 6 is not UTF-8";
     assert!(refused.to_string().starts_with(expected), "{refused}");
 }
 

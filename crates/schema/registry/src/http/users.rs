@@ -181,5 +181,5 @@ fn read(path: &Path) -> Result<Vec<u8>, StartError> {
         StartError::new(format!("read {}: {cause}", path.display()))
     };
     let bytes = fs::read(path).map_err(|error| invalid(&error))?;
-    Ok(java::text_file::to_utf8(&bytes).map_err(|error| invalid(&error))?.into_owned())
+    Ok(bytes)
 }

@@ -14,7 +14,7 @@ use std::path::Path;
 
 use net::transport::Address;
 use protocol::Collect;
-use java::text_file::to_utf8;
+use java::text_file::decode_lossy;
 
 use super::error::ConfigError;
 use super::images::ID_VARIABLES;
@@ -172,8 +172,8 @@ fn read_server_id(sources: &Sources<'_>, path: &Path) -> Result<Option<i32>, Con
         Err(error) if error.kind() == ErrorKind::NotFound => None,
         Err(error) => return Err(ConfigError::file(path, error)),
         Ok(bytes) => {
-            let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
-            let id = parse_id(String::from_utf8_lossy(&bytes).lines().next().unwrap_or_default());
+            let text = decode_lossy(&bytes).map_err(|error| ConfigError::file(path, error))?;
+            let id = parse_id(text.lines().next().unwrap_or_default());
             Some(id.map_err(|reason| ConfigError::file(path, reason))?)
         }
     };

@@ -4,10 +4,9 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use java::properties::{parse, parse_config};
+use java::properties::{parse_entries, parse_config};
 use security::ConfigMap;
 use security::java_options::JavaOptions;
-use java::text_file::to_utf8;
 
 use super::error::ConfigError;
 use super::properties::Properties;
@@ -59,9 +58,8 @@ impl<'a> Sources<'a> {
         properties: &Properties,
     ) -> Result<ConfigMap, ConfigError> {
         let bytes = (self.read)(path).map_err(|error| ConfigError::file(path, error))?;
-        let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
         let entries = parse_config(&bytes).map_err(|error| ConfigError::file(path, error))?;
-        let (lines, mut seen) = (parse(&bytes).unwrap_or_default(), BTreeMap::new());
+        let (lines, mut seen) = (parse_entries(&bytes).unwrap_or_default(), BTreeMap::new());
         for (key, value) in &lines {
             if seen.insert(key, value).is_some_and(|earlier| earlier.trim() != value.trim()) {
                 let path = path.display();

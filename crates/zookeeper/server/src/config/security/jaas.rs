@@ -12,7 +12,7 @@ use security::Secret;
 use security::jaas::{JaasFile, KERBEROS_MODULE, LoginContext, PLAIN_MODULE, SCRAM_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::{KerberosLogin, Keytab};
-use java::text_file::to_utf8;
+use java::text_file::decode_lossy;
 use znode::digest_md5::{Login, Users};
 
 use super::bitnami;
@@ -74,8 +74,8 @@ impl Jaas {
     ) -> Result<Self, ConfigError> {
         let Some(path) = options.jaas_file() else { return Ok(Self::default()) };
         let bytes = read(path).map_err(|error| ConfigError::file(path, error))?;
-        let bytes = to_utf8(&bytes).map_err(|error| ConfigError::file(path, error))?;
-        let file = JaasFile::parse(&String::from_utf8_lossy(&bytes), options);
+        let text = decode_lossy(&bytes).map_err(|error| ConfigError::file(path, error))?;
+        let file = JaasFile::parse(&text, options);
         let file = file.map_err(|error| ConfigError::file(path, error))?;
         Ok(Self { file, has_file: true, ..Self::default() })
     }
