@@ -4,6 +4,9 @@
 
 use std::fmt;
 
+use jiff::civil::DateTime;
+use jiff::fmt::temporal::Pieces;
+
 /// The length of a day.
 pub const MS_PER_DAY: i64 = 86_400_000;
 
@@ -76,22 +79,15 @@ pub fn day_of_date(year: i64, month: i64, day_of_month: i64) -> Option<i64> {
 /// left out, with an offset from UTC such as `+02:00`, `+0200`, `+02` or `Z` behind it, or none;
 /// none if the text is no such moment.
 pub fn moment_ms(text: &str) -> Option<i64> {
-    let (date, time) = text.split_once('T')?;
-    let [year, month, day_of_month] = numbers(date, '-')?;
-    let (time, offset_minutes) = match time.find(['+', '-', 'Z']) {
-        None => (time, 0),
-        Some(end) => (&time[..end], offset_minutes(&time[end..])?),
-    };
-    let (time, ms) = time.split_once('.').unwrap_or((time, "0"));
-    let [hour, minute, second] =
-        numbers(time, ':').or_else(|| numbers(&format!("{time}:0"), ':'))?;
-    let [ms] = numbers(ms, '.')?;
-    if hour > 23 || minute > 59 || second > 59 || ms > 999 {
-        return None;
-    }
-    let day = day_of_date(year, month, day_of_month)?;
-    let seconds = (hour * 60 + minute - offset_minutes) * 60 + second;
-    Some(day * MS_PER_DAY + seconds * 1000 + ms)
+    const EPOCH: DateTime = DateTime::constant(1970, 1, 1, 0, 0, 0, 0);
+    let pieces = Pieces::parse(text).ok()?;
+    let offset = pieces.to_numeric_offset();
+    // The parser would ignore the name of a time zone, and would turn a leap second into 59.
+    let is_exact = offset.is_some() || pieces.time_zone_annotation().is_none();
+    let time = pieces.time().filter(|_| is_exact && text.contains(':') && !text.contains(":60"))?;
+    let local = pieces.date().to_datetime(time).duration_since(EPOCH);
+    let ms = i64::try_from(local.as_nanos().div_euclid(1_000_000)).ok()?;
+    Some(ms - 1000 * i64::from(offset.map_or(0, |offset| offset.seconds())))
 }
 
 /// A moment in milliseconds since 1970, as Java writes one with its time zone:
@@ -144,34 +140,6 @@ fn date_from_march(year: i64, day_of_year: i64) -> (i64, i64, i64) {
     (year + i64::from(month <= 2), month, day_of_month)
 }
 
-fn offset_minutes(text: &str) -> Option<i64> {
-    if text == "Z" {
-        return Some(0);
-    }
-    let sign = if text.starts_with('-') { -1 } else { 1 };
-    let offset = &text[1..];
-    let (hours, minutes) = match offset.split_once(':') {
-        Some(parts) => parts,
-        // As `date +%z` prints it.
-        None if offset.len() == 4 => offset.split_at_checked(2)?,
-        None => (offset, "00"),
-    };
-    let [hours, minutes] = numbers(&format!("{hours}:{minutes}"), ':')?;
-    (hours <= 23 && minutes <= 59).then_some(sign * (hours * 60 + minutes))
-}
-
-/// Reads this many numbers of up to four digits.
-fn numbers<const COUNT: usize>(text: &str, separator: char) -> Option<[i64; COUNT]> {
-    let mut numbers = [0; COUNT];
-    let mut parts = text.split(separator);
-    for number in &mut numbers {
-        let part = parts.next()?;
-        let is_number = (1..=4).contains(&part.len()) && part.bytes().all(|b| b.is_ascii_digit());
-        *number = part.parse().ok().filter(|_| is_number)?;
-    }
-    parts.next().is_none().then_some(numbers)
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -205,6 +173,9 @@ mod tests {
         check("2020-01-01T02:30:00.001+0230", Some(1_577_836_800_001));
         check("2019-12-31T22:00:00.000-02", Some(1_577_836_800_000));
         check("2020-01-01T00:00:00.000Z", Some(1_577_836_800_000));
+        check("2020-01-01T00:00:00.5Z", Some(1_577_836_800_500));
+        check("2020-01-01T00:00:00[Europe/Berlin]", None);
+        check("2016-12-31T23:59:60Z", None);
         check("2020-01-01", None);
         check("2020-01-01T00:00:00", Some(1_577_836_800_000));
         check("2020-01-01T00:00:00Z", Some(1_577_836_800_000));

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use jiff::{Span, SpanRelativeTo};
+
 /// One moment on both clocks.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
 pub struct Now {
@@ -15,34 +17,19 @@ pub struct Now {
 /// Reads a duration of ISO 8601 such as `P2DT3H4M5.5S`, as Java's `Duration` does; none if the text
 /// is no duration, or a negative one.
 pub fn parse_duration(text: &str) -> Option<Duration> {
-    let text = text.to_ascii_uppercase();
-    let text = text.strip_prefix('P')?;
-    if text.is_empty() || text.ends_with('T') {
-        return None;
-    }
-    let (mut days, mut time) = text.split_once('T').unwrap_or((text, ""));
-    let hours = take_number(&mut days, 'D')?.checked_mul(24)?;
-    let hours = hours.checked_add(take_number(&mut time, 'H')?)?;
-    let minutes = hours.checked_mul(60)?.checked_add(take_number(&mut time, 'M')?)?;
-    let seconds = time.strip_suffix('S');
-    if !days.is_empty() || seconds.is_none() && !time.is_empty() {
-        return None;
-    }
-    let seconds = seconds.unwrap_or("0");
-    let (seconds, fraction) = seconds.split_once('.').unwrap_or((seconds, ""));
-    let has_digits = fraction.len() <= 9 && fraction.bytes().all(|byte| byte.is_ascii_digit());
-    let nanoseconds = format!("{fraction:0<9}").parse().ok().filter(|_| has_digits)?;
-    let seconds = minutes.checked_mul(60)?.checked_add(seconds.parse().ok()?)?;
-    Some(Duration::new(seconds, nanoseconds))
+    let upper = text.to_ascii_uppercase();
+    // Java has neither weeks nor fractions of larger units. Kafka must accept our stored values.
+    let is_of_java = upper.starts_with('P')
+        && !upper.contains('W')
+        && (upper.ends_with('S') || !upper.contains(['.', ',']));
+    parse_any_duration(text).filter(|_| is_of_java)
 }
 
-/// Takes the number in front of a unit from a text; 0 if it does not have the unit.
-fn take_number(text: &mut &str, unit: char) -> Option<u64> {
-    let Some((number, rest)) = text.split_once(unit) else {
-        return Some(0);
-    };
-    *text = rest;
-    number.parse().ok()
+/// Reads a duration of ISO 8601, or one with units such as `500ms`, `7d` or `1h30m`. A day has 24
+/// hours. Returns `None` for a negative duration, and for months and years.
+pub fn parse_any_duration(text: &str) -> Option<Duration> {
+    let span: Span = text.parse().ok()?;
+    span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?.try_into().ok()
 }
 
 #[cfg(test)]

@@ -62,24 +62,9 @@ pub fn duration(seconds: u64) -> String {
 
 /// Reads a duration with units, such as `500ms`, `7d` or `1h30m`, as milliseconds.
 pub fn parse_duration_ms(text: &str) -> Option<i64> {
-    const UNITS: [(&str, i64); 7] = [
-        ("ms", 1),
-        ("s", 1000),
-        ("m", 60_000),
-        ("min", 60_000),
-        ("h", 3_600_000),
-        ("d", 86_400_000),
-        ("w", 604_800_000),
-    ];
-    let (mut rest, mut total) = (text.trim(), 0_i64);
-    loop {
-        // An upper-case M could mean months, so the case matters.
-        let (amount, after) = take_amount(rest, |name| UNITS.iter().find(|it| it.0 == name))?;
-        (rest, total) = (after, total.checked_add(amount)?);
-        if rest.is_empty() {
-            return Some(total);
-        }
-    }
+    let duration = protocol::time::parse_any_duration(text.trim())?;
+    let is_whole = duration.subsec_nanos() % 1_000_000 == 0;
+    duration.as_millis().try_into().ok().filter(|_| is_whole)
 }
 
 /// Reads a size with a unit, such as `10MB` or `1.5GiB`, as bytes.
@@ -95,26 +80,15 @@ pub fn parse_bytes(text: &str) -> Option<i64> {
         ("GiB", 1 << 30),
         ("TiB", 1 << 40),
     ];
-    let unit = |name: &str| UNITS.iter().find(|it| it.0.eq_ignore_ascii_case(name));
-    let (amount, rest) = take_amount(text.trim(), unit)?;
-    rest.is_empty().then_some(amount)
-}
-
-/// Reads a number and its unit, and returns their product with the remaining text. A product that
-/// is not a whole number is refused.
-fn take_amount<'a>(
-    text: &str,
-    unit: impl Fn(&str) -> Option<&'a (&'a str, i64)>,
-) -> Option<(i64, &str)> {
-    let (number, rest) = text.split_at(text.find(|it: char| !it.is_ascii_digit() && it != '.')?);
-    let rest = rest.trim_start();
-    let name_end = rest.find(|it: char| !it.is_ascii_alphabetic()).unwrap_or(rest.len());
-    let (name, rest) = rest.split_at(name_end);
+    let text = text.trim();
+    let (number, name) = text.split_at(text.find(|it: char| !it.is_ascii_digit() && it != '.')?);
+    let (_, unit) = UNITS.iter().find(|unit| unit.0.eq_ignore_ascii_case(name.trim_start()))?;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: i128 = format!("{whole}{fraction}").parse().ok()?;
     let divisor = 10_i128.checked_pow(fraction.len().try_into().ok()?)?;
-    let product = digits.checked_mul(unit(name)?.1.into()).filter(|it| it % divisor == 0)?;
-    Some(((product / divisor).try_into().ok()?, rest.trim_start()))
+    // A fraction of a byte is refused.
+    let product = digits.checked_mul((*unit).into()).filter(|it| it % divisor == 0)?;
+    (product / divisor).try_into().ok()
 }
 
 #[cfg(test)]

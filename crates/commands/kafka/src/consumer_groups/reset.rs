@@ -11,7 +11,7 @@ use inspection::groups::ClusterGroups;
 use inspection::offset_reset::{Adjustment, ResetTarget, check_partitions};
 use java::calendar;
 use net::clock;
-use protocol::time::parse_duration;
+use protocol::time::parse_any_duration;
 use protocol::{Collect, ErrorCode};
 use target::cluster;
 use terminal::arguments::Values;
@@ -217,9 +217,7 @@ pub(crate) fn ago_ms(text: &str) -> Result<i64> {
 
 /// Reads `PT1H30M`, as Java's `Duration` writes it, and `1h30m`.
 fn duration(text: &str) -> Option<Duration> {
-    let with_units =
-        || u64::try_from(terminal::measures::parse_duration_ms(&text.to_lowercase())?).ok();
-    parse_duration(text).or_else(|| with_units().map(Duration::from_millis))
+    parse_any_duration(&text.trim().to_lowercase())
 }
 
 #[cfg(test)]
