@@ -22,6 +22,6 @@ pub mod words;
 
 pub use interactive::{
     Progress, Screen, Unit, YES, aside, ask, ask_to_continue, complain, confirm, is_interactive,
-    shows_colors, warn,
+    report_progress, shows_colors, warn,
 };
 pub use style::Style;

@@ -4,6 +4,8 @@
 //! Invariant: numbers are shown whole. Names are shortened in the middle, ids first. Where that is
 //! not enough, columns are left out from the end and named below; essential ones go last.
 
+use unicode_width::UnicodeWidthStr;
+
 use super::Style;
 use crate::output::{Layout, Table};
 
@@ -231,20 +233,19 @@ impl GridColumn {
 }
 
 fn length(text: &str) -> usize {
-    text.chars().count()
+    text.width()
 }
 
 /// The beginning and the end of a text that is longer than `width`.
 fn shorten(text: &str, width: usize) -> String {
-    let length = length(text);
-    if length <= width {
+    if length(text) <= width {
         return text.to_owned();
     }
     let kept = width.saturating_sub(1);
-    let (first, last) = (kept.div_ceil(2), kept / 2);
-    let beginning = text.chars().take(first);
-    let end = text.chars().skip(length - last);
-    beginning.chain(['…']).chain(end).collect()
+    let boundaries = || text.char_indices().map(|(at, _)| at);
+    let beginning = boundaries().take_while(|at| length(&text[..*at]) <= kept.div_ceil(2)).last();
+    let end = boundaries().rev().take_while(|at| length(&text[*at..]) <= kept / 2).last();
+    format!("{}…{}", &text[..beginning.unwrap_or(0)], &text[end.unwrap_or(text.len())..])
 }
 
 #[cfg(test)]
@@ -355,5 +356,11 @@ readers  orders  1000000   1001234   1234  console-consu…2d0f5c3e91  /127.0.0.
         assert_eq!(render(&table, 30, false), headed);
         table.layout = Layout::Labelled { before: "\t", separator: "\t", wraps: true };
         assert_eq!(render(&table, 30, false), labeled);
+    }
+
+    #[test]
+    fn a_chinese_character_takes_two_columns() {
+        assert_eq!(length("订单a"), 5);
+        assert_eq!(shorten("订单处理服务", 8), "订单…务");
     }
 }

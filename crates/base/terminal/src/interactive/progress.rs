@@ -10,6 +10,9 @@ use std::time::{Duration, Instant};
 
 use protocol::sync::lock;
 
+use crate::json_line::Object;
+use crate::output::Output;
+use crate::words::WIDTH;
 use super::is_capable;
 use crate::measures::{bytes, duration};
 
@@ -54,6 +57,27 @@ pub fn aside() -> MutexGuard<'static, bool> {
     is_shown
 }
 
+/// Reports the progress of work that the caller measures. A terminal shows `line` until the next
+/// report or [`aside`]. Other outputs get a line or a JSON object for each report.
+///
+/// # Errors
+/// When the output cannot be written.
+pub fn report_progress(object: Object, line: &str, out: &mut dyn Output) -> io::Result<()> {
+    if out.is_terminal() && is_capable(&io::stderr()) {
+        out.flush()?;
+        // A line that wraps could not be removed.
+        draw(&format!("{line:.0$}", WIDTH - 1));
+        return Ok(());
+    }
+    out.rows([object], || format!("{line}\n"))?;
+    out.flush()
+}
+
+fn draw(line: &str) {
+    let mut is_shown = aside();
+    *is_shown = write!(io::stderr(), "{line}").is_ok();
+}
+
 impl Progress {
     /// Begins work of `total` units.
     pub fn start(unit: Unit, total: u64) -> Self {
@@ -65,9 +89,7 @@ impl Progress {
             let thread = thread::spawn(move || {
                 while ended.recv_timeout(INTERVAL) == Err(RecvTimeoutError::Timeout) {
                     let done = counted.load(Ordering::Relaxed);
-                    let line = line(unit, done, total, start.elapsed());
-                    let mut is_shown = aside();
-                    *is_shown = write!(io::stderr(), "{line}").is_ok();
+                    draw(&line(unit, done, total, start.elapsed()));
                 }
             });
             Drawing { end, thread }

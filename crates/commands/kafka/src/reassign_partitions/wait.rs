@@ -20,7 +20,6 @@ use tokio::time::{Instant, sleep};
 use super::directories::directories_of;
 use super::plan::Plan;
 use super::progress::{Estimate, Meter, sample};
-use crate::support::progress_line::ProgressLine;
 
 /// The backoff between polls.
 const BACKOFF: Backoff = Backoff::from_millis(100, 2_000);
@@ -44,7 +43,7 @@ pub(super) async fn until_over(
     plan: Option<&Plan>,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let (mut meter, mut progress) = (Meter::default(), ProgressLine::default());
+    let mut meter = Meter::default();
     let mut poll_count = 0;
     let mut reported: Option<Instant> = None;
     loop {
@@ -57,12 +56,13 @@ pub(super) async fn until_over(
         if out.is_terminal() || reported.is_none_or(|at| at.elapsed() >= REPORT_INTERVAL) {
             reported = Some(Instant::now());
             let (object, line) = report(remaining.partition_count, &estimate);
-            progress.print(object, &line, out)?;
+            terminal::report_progress(object, &line, out)?;
         }
         poll_count += 1;
         sleep(BACKOFF.delay(poll_count)).await;
     }
-    Ok(progress.clear(out)?)
+    drop(terminal::aside());
+    Ok(())
 }
 
 /// The partitions of a finished plan whose replicas differ from it, as after a cancellation.

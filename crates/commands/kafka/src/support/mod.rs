@@ -6,7 +6,6 @@ pub mod json_file;
 pub mod metrics_table;
 pub mod outcome;
 pub mod producing;
-pub mod progress_line;
 pub mod random;
 pub mod reset_options;
 pub mod single_value;

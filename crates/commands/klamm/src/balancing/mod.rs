@@ -19,7 +19,6 @@ use balancer::{
     Event, Executor, GROUP, Limits, Order, OrderKey, Outcome, SharedStore, State, Store, Survey,
 };
 use client::CoordinatorKind;
-use commands_kafka::support::progress_line::ProgressLine;
 use inspection::TOOL_TIMEOUT;
 use inspection::administration::Administration;
 use inspection::failure::without_classes;
@@ -75,7 +74,6 @@ struct Session {
 struct Reporter<'a> {
     out: &'a mut dyn Output,
     reported_at: Instant,
-    line: ProgressLine,
 }
 
 impl Arguments<'_> {
@@ -201,7 +199,7 @@ impl Session {
     ) -> Result<State> {
         out.flush()?;
         let mut reporter =
-            Reporter { out, reported_at: Instant::now(), line: ProgressLine::default() };
+            Reporter { out, reported_at: Instant::now() };
         // The moves continue if the output is closed.
         let mut report = |event: Event<'_>| _ = reporter.report(event);
         let mut executor = Executor::new(&self.cluster, store, &mut report);
@@ -209,7 +207,7 @@ impl Session {
             executor.begin_with(plan, survey, order);
         }
         let state = executor.run(is_done).await;
-        reporter.line.clear(reporter.out)?;
+        drop(terminal::aside());
         let state = state.map_err(|error| {
             let status = self.command("balance", "--status");
             anyhow!(
@@ -236,7 +234,6 @@ impl Reporter<'_> {
             Event::Started(_) | Event::Ended(_) => return Ok(()),
             Event::Warning(warning) => warning,
         };
-        self.line.clear(self.out)?;
         terminal::warn(format_args!("{warning}"));
         Ok(())
     }
@@ -248,7 +245,7 @@ impl Reporter<'_> {
         }
         self.reported_at = Instant::now();
         let (object, line) = status::progress(state);
-        self.line.print(object, &line, self.out)
+        terminal::report_progress(object, &line, self.out)
     }
 }
 

@@ -133,7 +133,7 @@ impl Settings {
 
     /// The command that sends the existing rows of a table.
     pub(crate) fn snapshot_command(&self, table: &TableName) -> String {
-        let [connector, table] = [&self.connector, &table.to_string()].map(|it| shell_word(it));
+        let [connector, table] = [&self.connector, &table.to_string()].map(|it| terminal::words::quote(it));
         format!("klamm connectors snapshot {connector} {table}")
     }
 
@@ -275,7 +275,3 @@ fn skipped_operations(parsed: &ParsedConfig) -> Result<Vec<String>, KeyError> {
     parsed.list(key).iter().map(read).collect()
 }
 
-fn shell_word(text: &str) -> String {
-    let is_plain = text.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"._-".contains(&byte));
-    if is_plain { text.to_owned() } else { format!("'{}'", text.replace('\'', r"'\''")) }
-}
