@@ -13,8 +13,8 @@ use anyhow::{Context, Result, ensure};
 use client::Admin;
 use cluster_file::{Connection, Definitions, Execution, Mode, RestApi};
 use commands_klamm::apply;
-use config::BrokerConfig;
 use container::CLUSTER_FILE_VARIABLE;
+use daemon::OwnNode;
 use target::profiles::Service;
 use target::services::{self, Given};
 use terminal::words::printable;
@@ -38,7 +38,7 @@ pub(super) fn read(path: &str) -> Result<Definitions> {
     Ok(file)
 }
 
-pub(super) fn start_creation(file: Definitions, config: BrokerConfig) {
+pub(super) fn start_creation(file: Definitions, own: OwnNode) {
     thread::spawn(move || {
         // The registry and the worker start after the broker, and may need the file's users and
         // ACLs. Connectors come last, because they may need the schemas.
@@ -46,7 +46,7 @@ pub(super) fn start_creation(file: Definitions, config: BrokerConfig) {
         let [of_brokers, of_registry, of_worker] = file.split_by_service();
         let apply = |part, service| {
             let action = format!("apply {CLUSTER_FILE_VARIABLE}");
-            retry::until_done(&action, || create(&part, &config, service));
+            retry::until_done(&action, || create(&part, &own, service));
         };
         apply(of_brokers, None);
         if has_schemas {
@@ -61,8 +61,8 @@ pub(super) fn start_creation(file: Definitions, config: BrokerConfig) {
 
 /// Creates the definitions of one `service`, or of the brokers. Fails if a later attempt may
 /// succeed, as when the other brokers are still starting.
-fn create(file: &Definitions, config: &BrokerConfig, service: Option<Service>) -> Result<()> {
-    let builder = daemon::own_cluster(config)?;
+fn create(file: &Definitions, own: &OwnNode, service: Option<Service>) -> Result<()> {
+    let builder = own.cluster()?;
     process::runtime::run(async {
         let api_if_used = |wanted| service.filter(|service| *service == wanted).and_then(api);
         let connection = Connection {

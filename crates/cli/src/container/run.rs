@@ -3,10 +3,9 @@
 use std::process::ExitCode;
 
 use anyhow::Result;
-use config::BrokerConfig;
 use container::machine::RealMachine;
 use container::{NodePlan, Plan, Server};
-use daemon::StartArguments;
+use daemon::{OwnNode, StartArguments};
 use process::{Control, environment};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
@@ -81,23 +80,23 @@ fn run_node(
         Some(discovery) => Membership::begin(discovery, &mut arguments, &mut variables)?,
         None => None,
     };
-    let on_ready = |config: &BrokerConfig| {
-        complete_start(node, membership.as_ref(), config);
+    let on_ready = |own: &OwnNode| {
+        complete_start(node, membership.as_ref(), own);
         #[cfg(feature = "apply")]
-        if let Some(file) = file.as_ref().filter(|_| config.node.roles.broker) {
-            definitions::start_creation(file.clone(), config.clone());
+        if let Some(file) = file.as_ref().filter(|_| own.config.node.roles.broker) {
+            definitions::start_creation(file.clone(), own.clone());
         }
     };
     daemon::run_node(&arguments, &variables, &on_ready, out)
 }
 
-fn complete_start(node: &NodePlan, membership: Option<&Membership>, config: &BrokerConfig) {
+fn complete_start(node: &NodePlan, membership: Option<&Membership>, own: &OwnNode) {
     // Testcontainers waits for this line of Kafka with ZooKeeper.
-    tracing::info!("[KafkaServer id={}] started", config.node.id);
+    tracing::info!("[KafkaServer id={}] started", own.config.node.id);
     if let Some(membership) = membership {
-        membership.publish_ready(config);
+        membership.publish_ready(own);
     }
-    if config.node.roles.broker && !node.topics.is_empty() {
-        topics::start_creation(node.topics.clone(), config.clone());
+    if own.config.node.roles.broker && !node.topics.is_empty() {
+        topics::start_creation(node.topics.clone(), own.clone());
     }
 }

@@ -5,22 +5,22 @@ use std::thread;
 use anyhow::Result;
 use client::Admin;
 use client::admin::NewTopic;
-use config::BrokerConfig;
+use daemon::OwnNode;
 use protocol::ErrorCode;
 use tracing::{error, info};
 
 use super::retry;
 
-pub(super) fn start_creation(mut topics: Vec<NewTopic>, config: BrokerConfig) {
+pub(super) fn start_creation(mut topics: Vec<NewTopic>, own: OwnNode) {
     thread::spawn(move || {
         let action = "create the topics of KAFKA_CREATE_TOPICS";
-        retry::until_done(action, || create(&mut topics, &config));
+        retry::until_done(action, || create(&mut topics, &own));
     });
 }
 
 /// Leaves in `topics` those to retry, and fails if there are any.
-fn create(topics: &mut Vec<NewTopic>, config: &BrokerConfig) -> Result<()> {
-    let builder = daemon::own_cluster(config)?;
+fn create(topics: &mut Vec<NewTopic>, own: &OwnNode) -> Result<()> {
+    let builder = own.cluster()?;
     let outcomes = process::runtime::run(async {
         Ok(Admin::new(&builder.connect().await?)?.create_topics(topics).await)
     })?;

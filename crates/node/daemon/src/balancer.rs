@@ -6,29 +6,21 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex};
 use std::thread;
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
-use anyhow::Result;
-use balancer::automatic::{self, Host, Mode, Settings, Status, TICK, View};
-use balancer::{Event, GROUP, Limits, TOPIC};
+use balancer::automatic::{self, Host, Mode, Settings, Status, View};
+use balancer::{Event, Limits, TOPIC};
 use broker::node::Node;
 use broker::node_context::NodeContext;
-use client::Admin;
 use config::BalancerMode;
 use context::findings::{Finding, RaisedFinding};
 use context::telemetry::{Exposition, families};
-use inspection::administration::Administration;
-use inspection::failure::without_classes;
 use protocol::health_checks::{BALANCER_STALLED, UNBALANCED};
 use protocol::sync::lock;
-use tracing::{debug, info, warn};
+use tracing::{info, warn};
 
-use crate::own_access::own_cluster;
+use crate::OwnNode;
 
-/// The time until the next attempt after a failure to connect or a missing permission. A broker
-/// that only advises waits much longer, so that its denied requests do not fill the audit log.
-const BACKOFF: Duration = Duration::from_secs(10);
-const ADVICE_BACKOFF: Duration = Duration::from_secs(3600);
 const NEXT_IF_STALLED: &str =
     "Remove the cause. `klamm cluster balance --status` shows the orders and the moves.";
 const NEXT_IF_UNBALANCED: &str =
@@ -39,16 +31,18 @@ pub(super) struct Balancer(Arc<Shared>);
 
 struct Shared {
     node: Arc<NodeContext>,
+    own: OwnNode,
     is_stopped: AtomicBool,
     published: Mutex<(Status, Vec<RaisedFinding>)>,
 }
 
 impl Balancer {
     /// Starts the balancer if the node is a broker.
-    pub(super) fn start(node: &Node) -> Option<Self> {
+    pub(super) fn start(node: &Node, own: OwnNode) -> Option<Self> {
         node.broker.as_ref()?;
         let (is_stopped, published) = Default::default();
-        let shared = Arc::new(Shared { node: Arc::clone(&node.context), is_stopped, published });
+        let shared =
+            Arc::new(Shared { node: Arc::clone(&node.context), own, is_stopped, published });
         let (measured, running) = (Arc::clone(&shared), Arc::clone(&shared));
         node.telemetry
             .add_source(Arc::new(move |exposition: &mut Exposition| measured.collect(exposition)));
@@ -67,42 +61,9 @@ impl Drop for Balancer {
 
 impl Shared {
     fn run(&self) {
-        let (mut idle_since, mut has_failed) = (Instant::now(), false);
-        while !self.is_stopped.load(Ordering::Relaxed) {
-            thread::sleep(TICK);
-            let view = self.view();
-            let is_needed = view.topic_id.is_some() || view.settings.mode >= Mode::Heal;
-            let pause = match (is_needed, has_failed) {
-                (true, false) => Duration::ZERO,
-                (true, true) => BACKOFF,
-                // Advice is not urgent, and a cluster that has just started needs none.
-                (false, false) => view.settings.interval(),
-                (false, true) => ADVICE_BACKOFF,
-            };
-            if !view.has_work() {
-                self.publish(&Status::default());
-            } else if idle_since.elapsed() >= pause {
-                let failure = self.work().err().map(|error| without_classes(&error));
-                failure.iter().for_each(|failure| self.report(failure, is_needed && has_failed));
-                (idle_since, has_failed) = (Instant::now(), failure.is_some());
-            }
-        }
-    }
-
-    fn work(&self) -> Result<()> {
-        let builder = own_cluster(self.node.config.current().config())?.client_id(GROUP);
-        process::runtime::run(async {
-            let admin = Admin::new(&builder.connect().await?)?;
-            automatic::run(&Administration::new(admin, |warning| debug!("{warning}")), self).await
-        })
-    }
-
-    fn report(&self, failure: &str, is_lasting: bool) {
-        debug!("the balancer has failed: {failure}");
-        if is_lasting && self.view().is_watcher {
-            let problems = vec![format!("The balancer has failed: {failure}.")];
-            self.publish(&Status { problems, ..Status::default() });
-        }
+        let connect =
+            || self.own.cluster_with(self.node.config.current().config().security.clone());
+        automatic::serve(self, &self.is_stopped, &connect);
     }
 
     fn collect(&self, exposition: &mut Exposition) {

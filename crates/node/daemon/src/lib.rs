@@ -43,7 +43,7 @@ mod validation;
 mod validation_failures;
 
 pub use arguments::{GRAMMAR as START_GRAMMAR, StartArguments};
-pub use own_access::own_cluster;
+pub use own_access::OwnNode;
 pub use readiness::require_all_ready;
 pub use restart::{CONTROL as RESTART, run as restart};
 pub use run::{run, run_node};

@@ -9,7 +9,6 @@ use client::{Cluster, ClusterBuilder};
 use config::{BrokerConfig, SecurityConfig};
 use net::clock;
 use net::transport::tcp::{TcpOptions, TcpTransport};
-use process::running::RunningNode;
 use process::statement::{ListenerStatement, ServingStatement};
 use security::tls::Timestamp;
 use storage::disk;
@@ -19,17 +18,34 @@ pub(super) struct OwnAccess {
     credentials: NodeCredentials,
 }
 
-/// A client of the node in this process, on the listener that other brokers use.
-///
-/// # Errors
-/// When the node is not ready or is no broker, or its stores cannot be used.
-pub fn own_cluster(config: &BrokerConfig) -> Result<ClusterBuilder> {
-    let node = RunningNode::at(rustix::process::getpid());
-    let serving = node.and_then(|node| node.statement.serving).context("the node is not ready")?;
-    let listener =
-        serving.listeners.iter().find(|it| it.name == config.listeners.inter_broker_name);
-    let listener = listener.context("the node is not a broker")?;
-    Ok(OwnAccess::load(config.security.clone())?.builder(listener))
+/// The node in this process, once it is ready.
+#[derive(Debug, Clone)]
+pub struct OwnNode {
+    pub config: BrokerConfig,
+    /// The listener that other brokers use, unless the node is only a controller.
+    listener: Option<ListenerStatement>,
+}
+
+impl OwnNode {
+    pub(crate) fn new(config: &BrokerConfig, serving: &ServingStatement) -> Self {
+        let name = &config.listeners.inter_broker_name;
+        let listener = serving.listeners.iter().find(|listener| listener.name == *name).cloned();
+        Self { config: config.clone(), listener }
+    }
+
+    /// A client that connects to the node as another broker does.
+    ///
+    /// # Errors
+    /// When the node is not a broker, or its stores cannot be used.
+    pub fn cluster(&self) -> Result<ClusterBuilder> {
+        self.cluster_with(self.config.security.clone())
+    }
+
+    /// Like [`Self::cluster`], with security settings that may have changed since the start.
+    pub(crate) fn cluster_with(&self, security: SecurityConfig) -> Result<ClusterBuilder> {
+        let listener = self.listener.as_ref().context("the node is not a broker")?;
+        Ok(OwnAccess::load(security)?.builder(listener))
+    }
 }
 
 impl OwnAccess {

@@ -28,7 +28,7 @@ use crate::balancer::Balancer;
 use crate::consoles::NodeConsole;
 use crate::occupants::name_occupant;
 use crate::start::{Prepared, Process};
-use crate::{START, presence};
+use crate::{OwnNode, START, presence};
 
 const UNOPTIMIZED: &str = "this build is unoptimized and many times slower than a release build, \
     which `cargo install --locked --path crates/cli` installs";
@@ -87,7 +87,7 @@ fn launch(call: &Call, arguments: &StartArguments, is_json: bool) -> Result<Laun
 pub fn run_node(
     arguments: &StartArguments,
     variables: &[(String, String)],
-    on_ready: &dyn Fn(&BrokerConfig),
+    on_ready: &dyn Fn(&OwnNode),
     out: &mut dyn Output,
 ) -> Result<ExitCode> {
     let starter = Starter::recognize(variables)?;
@@ -110,7 +110,7 @@ pub fn run_node(
 struct Running<'p> {
     process: &'p Process,
     presence: Presence,
-    on_ready: &'p dyn Fn(&BrokerConfig),
+    on_ready: &'p dyn Fn(&OwnNode),
     /// Until the node is ready.
     starter: Option<Starter>,
 }
@@ -131,9 +131,11 @@ impl Running<'_> {
         };
         let mut conditions = node.watch_condition();
         self.presence.publish_condition(presence::condition(&conditions.next().await));
-        self.presence.publish_ready(Some(presence::serving(&node, &config)));
-        (self.on_ready)(&config);
-        let balancer = Balancer::start(&node);
+        let serving = presence::serving(&node, &config);
+        let own = OwnNode::new(&config, &serving);
+        self.presence.publish_ready(Some(serving));
+        (self.on_ready)(&own);
+        let balancer = Balancer::start(&node, own);
         if cfg!(debug_assertions) {
             tracing::info!("{UNOPTIMIZED}");
         }

@@ -18,11 +18,10 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 use client::Admin;
-use config::BrokerConfig;
 use container::discovery::Discovery;
 use context::clock::Clock;
 use context::random::Random;
-use daemon::StartArguments;
+use daemon::{OwnNode, StartArguments};
 use tokio::time::{sleep, timeout};
 
 use decision::Member;
@@ -98,17 +97,21 @@ impl Membership {
     }
 
     /// Lets other brokers join, and registers this one. Does not block.
-    pub(super) fn publish_ready(&self, config: &BrokerConfig) {
+    pub(super) fn publish_ready(&self, own: &OwnNode) {
         let now_ms = Clock::system().now().wall_ms;
-        _ = self.events.send(Event::Ready(Registration::new(config, &local::host_name(), now_ms)));
-        let (config, events) = (config.clone(), self.events.clone());
+        _ = self.events.send(Event::Ready(Registration::new(
+            &own.config,
+            &local::host_name(),
+            now_ms,
+        )));
+        let (own, events) = (own.clone(), self.events.clone());
         let has_peers = Arc::clone(&self.has_peers);
         thread::spawn(move || {
             _ = events.send(Event::Leads(!has_peers.load(Ordering::Relaxed)));
             loop {
                 thread::sleep(LEADER_INTERVAL);
                 if has_peers.load(Ordering::Relaxed)
-                    && let Err(error) = follow_leader(&config, &events)
+                    && let Err(error) = follow_leader(&own, &events)
                 {
                     tracing::debug!("find the active controller: {error:#}");
                     _ = events.send(Event::Leads(false));
@@ -127,14 +130,14 @@ impl Drop for Membership {
 }
 
 /// Reports whether this node is the active controller, until a request fails.
-fn follow_leader(config: &BrokerConfig, events: &Sender<Event>) -> Result<()> {
-    let builder = daemon::own_cluster(config)?;
+fn follow_leader(own: &OwnNode, events: &Sender<Event>) -> Result<()> {
+    let builder = own.cluster()?;
     process::runtime::run(async {
         let cluster = timeout(LEADER_TIMEOUT, builder.connect()).await??;
         let admin = Admin::new(&cluster)?;
         loop {
             let quorum = timeout(LEADER_TIMEOUT, admin.describe_metadata_quorum()).await??;
-            if events.send(Event::Leads(quorum.leader_id == config.node.id.0)).is_err() {
+            if events.send(Event::Leads(quorum.leader_id == own.config.node.id.0)).is_err() {
                 return Ok(());
             }
             sleep(LEADER_INTERVAL).await;

@@ -10,6 +10,7 @@
 mod ledger;
 mod own_partitions;
 mod policy;
+mod service;
 mod situation;
 mod watcher;
 
@@ -25,6 +26,8 @@ use tokio::time::sleep;
 use crate::{Event, Executor, Limits, SharedStore, State, Store};
 pub(super) use ledger::Ledger;
 use watcher::Watcher;
+
+pub use service::serve;
 
 /// The time between two looks at the broker's own state, which cost no request.
 pub const TICK: Duration = Duration::from_secs(1);
