@@ -6,7 +6,7 @@
 export BOOTSTRAP_SERVERS=${BOOTSTRAP_SERVERS:-127.0.0.1:9092}
 # With it Python writes a line and its end apart, and lines of services that share a terminal mix.
 unset PYTHONUNBUFFERED
-# The Rust programs share a build directory, and so the compiled libraries.
+# The Rust programs are members of one Cargo workspace, which builds them here.
 rust_target=$(dirname "$here")/target
 
 fail() {
