@@ -38,8 +38,7 @@ x-cluster: &cluster
   KAFKA_LISTENER_NAME_CLIENT_SCRAM___SHA___512_SASL_JAAS_CONFIG: &scram org.apache.kafka.common.security.scram.ScramLoginModule required;
   KAFKA_LISTENER_NAME_HOST_SCRAM___SHA___512_SASL_JAAS_CONFIG: *scram
   KAFKA_AUTHORIZER_CLASS_NAME: org.apache.kafka.metadata.authorizer.StandardAuthorizer
-  # The name without an id is in the certificates that earlier versions have generated.
-  KAFKA_SUPER_USERS: User:CN=klamm-node-1;User:CN=klamm-node-2;User:CN=klamm-node-3;User:CN=klamm-node;User:admin
+  KAFKA_SUPER_USERS_FILE: /etc/kafka/secrets/super-users
   KLAMM_INITIAL_SCRAM_USERS_FILE: /etc/kafka/secrets/admin.scram
 
 services:

@@ -88,7 +88,7 @@ scaleDown:
 
 # Keys of server.properties for all nodes, such as `log.retention.hours: 72`. Quote numbers of more than 15 digits.
 # A value can refer to a variable of extraEnv as ${env:NAME}.
-# `helm install` makes heal the default of klamm.balancer.mode. `helm template` and releases of older charts keep advise.
+# The chart makes heal the default of klamm.balancer.mode.
 config: {}
 # A level, or levels per module, such as "info,broker=debug".
 logLevel: info

@@ -3,7 +3,6 @@
 import json
 import re
 import secrets
-import shutil
 import ssl
 import subprocess
 from collections.abc import Iterator
@@ -88,7 +87,7 @@ def started(folder: Path) -> Iterator[ApiServer]:
 
 def check(folder: Path) -> None:
     with started(folder) as server:
-        check_balancer_mode(server, folder)
+        check_balancer_mode(server)
         # No controller completes a Job here, so Helm would wait for the hook forever.
         server.upgrade("a" * 53, "--values", ALL_VALUES, "--no-hooks")
         server.request("POST", "/apis/batch/v1/namespaces/test/jobs", find(render(YAML(typ="safe").load(ALL_VALUES)), "Job"))
@@ -105,8 +104,8 @@ def check(folder: Path) -> None:
             expect_failure("is invalid", server.request, "PUT", path, find(render(values), "StatefulSet", "broker"))
 
 
-def check_balancer_mode(server: ApiServer, folder: Path) -> None:
-    """Only a new installation defaults to `heal`. It keeps that default, and the user's keys win."""
+def check_balancer_mode(server: ApiServer) -> None:
+    """The mode defaults to `heal`, and the user's keys win."""
 
     def modes(name: str, *options: object) -> list[str]:
         server.upgrade(name, *options)
@@ -117,18 +116,6 @@ def check_balancer_mode(server: ApiServer, folder: Path) -> None:
     expect("Confluent's key", modes("new", "--set", r"config.confluent\.balancer\.enable=false"), [])
     server.request("DELETE", "/apis/apps/v1/namespaces/test/statefulsets/new-klamm-broker")
     expect("an upgrade without these keys", modes("new", "--reset-values"), ["heal"])
-
-    # A chart from before the balancer made the objects that `helm template` still renders, and lacked the values of scaleDown.
-    older = folder / "older"
-    (older / "templates").mkdir(parents=True)
-    shutil.copy(CHART / "Chart.yaml", older)
-    values = YAML(typ="safe").load(CHART / "values.yaml")
-    del values["scaleDown"]
-    (older / "values.yaml").write_text(json.dumps(values))
-    (older / "templates/all.yaml").write_text("\n---\n".join(map(json.dumps, render({}, "old"))))
-    server.upgrade("old", chart=older)
-    for option in ("--reuse-values", "--reset-values"):
-        expect(f"an older release after {option}", modes("old", option), [])
 
 
 def check_unready_pods(server: ApiServer) -> None:

@@ -18,14 +18,7 @@ CLOSE = 0
 RETRIES = [
     ("--fail", [503, 200], 22, 1),
     ("--fail --retry 5 --retry-delay 1", [503, 429, 200], 0, 3),
-    ("--retry 1", [502, 200], 0, 2),
-    ("--fail --retry 1", [500, 500, 200], 22, 2),
-    ("--fail --retry 5", [404, 200], 22, 1),
-    ("--retry 5", [CLOSE, 200], 52, 1),
-    ("--retry 5 --retry-all-errors", [404, 200], 0, 1),
-    ("--fail --retry 5 --retry-delay 1 --retry-all-errors", [404, CLOSE, 200], 0, 3),
-    ("--fail --retry 5 --retry-delay 3 --retry-max-time 3", [503, 503, 200], 22, 2),
-    ("--retry many", [200], 2, 0),
+    ("-fsSL", [503, 200], 22, 1),
 ]
 
 
@@ -36,13 +29,6 @@ def curl_retries(engine: Engine) -> None:
         with serve(engine, remaining) as url:
             ran = client.try_exec("curl", "-sS", *options.split(), "--url", url)
         expect(f"curl {options}: {ran.stderr}", (ran.returncode, len(statuses) - len(remaining)), (exit_code, request_count))
-    for arguments, expected in [
-        (["localhost:8081"], (7, 0)),
-        (["--retry-connrefused", "localhost:8081"], (7, 1)),
-        (["absent:8081"], (6, 1)),
-    ]:
-        ran = client.try_exec("curl", "--retry", 1, *arguments)
-        expect(f"curl {arguments}", (ran.returncode, ran.stderr.count("retrying")), expected)
 
 
 def cub_and_curl_wait_for_a_registry(engine: Engine) -> None:

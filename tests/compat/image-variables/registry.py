@@ -24,7 +24,7 @@ def three_registries_share_their_schemas(engine: Engine) -> None:
         ((*status, "old:8081/schemas/ids/9"), (0, "404")),
         (("-sf", "old:8081/schemas/ids/9"), (22, "")),
         ((*status, "old:1"), (7, "000")),
-        (("https://old:8081",), (2, "")),
+        (("-s", "https://old:8081"), (35, "")),
     ]:
         ran = curl.try_exec("curl", *arguments)
         expect(f"curl {arguments}", (ran.returncode, ran.stdout), expected)

@@ -4,11 +4,11 @@ They get neither the key nor the password of the nodes.
 Unless stated otherwise, these templates take root and component.
 */}}
 
-{{/* The enabled servers, as a JSON array. Takes the root. After `--reuse-values`, the values of an older chart lack them. */}}
+{{/* The enabled servers, as a JSON array. Takes the root. */}}
 {{- define "klamm.clients" -}}
 {{- $enabled := list }}
 {{- range list "connect" "registry" "console" }}
-{{- if (get $.Values . | default dict).enabled }}{{ $enabled = append $enabled . }}{{ end }}
+{{- if (get $.Values .).enabled }}{{ $enabled = append $enabled . }}{{ end }}
 {{- end }}
 {{- toJson $enabled }}
 {{- end }}
@@ -16,7 +16,7 @@ Unless stated otherwise, these templates take root and component.
 {{/* The enabled servers and the Job, as a JSON array. Takes the root. */}}
 {{- define "klamm.clientsWithJob" -}}
 {{- $enabled := include "klamm.clients" . | fromJsonArray }}
-{{- if (.Values.apply).clusterFile }}{{ $enabled = append $enabled "apply" }}{{ end }}
+{{- if .Values.apply.clusterFile }}{{ $enabled = append $enabled "apply" }}{{ end }}
 {{- toJson $enabled }}
 {{- end }}
 

@@ -38,22 +38,8 @@ min.insync.replicas: 2
 replica.selector.class: org.apache.kafka.common.replica.RackAwareReplicaSelector
 {{- end }}
 {{- /* A node ignores Confluent's key if it has Klamm's. */}}
-{{- if and (eq .component "broker") (include "klamm.healsByDefault" .root) (not (hasKey (.root.Values.config | default dict) "confluent.balancer.enable")) }}
+{{- if and (eq .component "broker") (not (hasKey (.root.Values.config | default dict) "confluent.balancer.enable")) }}
 klamm.balancer.mode: heal
-{{- end }}
-{{- end }}
-
-{{/*
-Not empty if the balancer's mode defaults to heal. Takes the root.
-An upgrade must not start to move replicas, so only an installation chooses heal, and an annotation records that choice.
-The annotation is on the ConfigMap, because enlarging the volumes deletes the StatefulSet.
-*/}}
-{{- define "klamm.healsByDefault" -}}
-{{- with lookup "v1" "ConfigMap" .Release.Namespace (printf "%s-broker" (include "klamm.fullname" .)) }}
-{{- dig "metadata" "annotations" "klamm/heals-by-default" "" . }}
-{{- else }}
-{{- /* `helm template` always claims to install. */}}
-{{- if .Release.IsInstall }}{{ include "klamm.hasLookup" . }}{{ end }}
 {{- end }}
 {{- end }}
 
@@ -78,8 +64,8 @@ config.providers.env.class: org.apache.kafka.common.config.provider.EnvVarConfig
 config.providers.directory.class: org.apache.kafka.common.config.provider.DirectoryConfigProvider
 config.providers.directory.param.allowed.paths: /run/klamm
 
-{{- /* Controllers need it to accept tiered topics. The parent is missing after --reuse-values from an older chart. */}}
-{{- with ($values.tieredStorage).url }}
+{{- /* Controllers need it to accept tiered topics. */}}
+{{- with $values.tieredStorage.url }}
 klamm.remote.storage.url: {{ quote . }}
 {{- end }}
 

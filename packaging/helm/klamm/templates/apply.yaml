@@ -1,5 +1,5 @@
 {{- /* The Job that applies the cluster file after each installation and upgrade. It shares the templates of _clients.tpl. */}}
-{{- if (.Values.apply).clusterFile }}
+{{- if .Values.apply.clusterFile }}
 {{- $values := .Values }}
 {{- $own := $values.apply }}
 {{- $context := dict "root" . "component" "apply" }}

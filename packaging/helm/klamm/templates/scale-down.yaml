@@ -8,13 +8,12 @@ A Job has the labels and credentials of a node, so it needs no user, certificate
 The first Job runs before Helm updates the ConfigMaps, so the script is part of the command.
 */}}
 {{- $values := .Values }}
-{{- /* After --reuse-values, the values of an older chart lack scaleDown. */}}
-{{- $own := $values.scaleDown | default dict }}
+{{- $own := $values.scaleDown }}
 {{- $name := include "klamm.fullname" . }}
 {{- $count := int $values.brokers.replicas }}
 {{- $installed := lookup "apps/v1" "StatefulSet" .Release.Namespace (print $name "-broker") }}
 {{- $isLowered := gt (dig "spec" "replicas" 0 $installed | int) $count }}
-{{- $jobs := $own.jobs | default "auto" }}
+{{- $jobs := $own.jobs }}
 {{- $hooks := list }}
 {{- if or $isLowered (eq $jobs "always") }}{{ $hooks = list "pre-upgrade" "post-upgrade" }}{{ end }}
 {{- if or $installed (include "klamm.hasLookup" .) }}{{ $hooks = concat $hooks (list "pre-rollback" "post-rollback") }}{{ end }}

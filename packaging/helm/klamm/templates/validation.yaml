@@ -26,9 +26,7 @@
 {{- range $component := include "klamm.clientsWithJob" $ | fromJsonArray }}
   {{- $values := $.Values }}
   {{- $own := get $values $component }}
-  {{- if not $own.resources }}
-    {{- fail (printf "%s.resources is missing; when you upgrade from an older chart, use --reset-then-reuse-values" $component) }}
-  {{- else if and (eq $component "apply") (ne (empty $own.tlsSecret) (eq $values.tls.clientAuth "none")) }}
+  {{- if and (eq $component "apply") (ne (empty $own.tlsSecret) (eq $values.tls.clientAuth "none")) }}
     {{- fail "set both or neither of tls.clientAuth and apply.tlsSecret" }}
   {{- else if and (ne $component "apply") (ne (empty $own.tlsSecret) (empty $values.tls.existingSecret)) }}
     {{- fail (printf "set both or neither of tls.existingSecret and %s.tlsSecret" $component) }}
