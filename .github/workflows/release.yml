@@ -38,8 +38,13 @@ jobs:
           rustup component add llvm-tools
           apt-get update
           apt-get install -y --no-install-recommends \
-            binutils buildah busybox ca-certificates libgssapi-krb5-2 netcat-openbsd procps tzdata zstd
+            binutils buildah busybox ca-certificates curl libgssapi-krb5-2 netcat-openbsd procps tzdata zstd
           cargo install --locked cargo-deb --version 3.8.0
+      - name: Test the optimized program
+        run: |
+          apt-get install -y --no-install-recommends nodejs npm python3-venv
+          .ci/install chromium
+          cargo run --locked --package xtask -- compat release-binary
       # The Homebrew formulae are omitted, because they name a path on the machine that wrote them.
       - name: Build
         run: cargo run --locked --package xtask -- dist --pgo archive debian image helm monitoring

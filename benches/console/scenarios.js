@@ -42,22 +42,9 @@ const SEARCHES = {
 };
 
 test(fixture.scenario, async (t) => {
-  const figures = await { small, large, records }[fixture.scenario](t);
+  const figures = await { large, records }[fixture.scenario](t);
   await writeFile(`${fixture.scratch}/figures.json`, JSON.stringify(figures));
 });
-
-async function small(t) {
-  await act("fill", 100);
-  const starts = [];
-  for (let index = 0; index < REPEAT_COUNT; index++) {
-    const startMs = Date.now();
-    const server = await startConsole();
-    await fetch(server.origin);
-    starts.push(Date.now() - startMs);
-    await server.kill();
-  }
-  return { start_ms: median(starts), ...(await cluster(t, 100)) };
-}
 
 async function large(t) {
   await act("fill", fixture.records / 100);

@@ -14,13 +14,11 @@ Records have 1 KiB. A worker awaits the confirmation of its acknowledgements bef
 import json
 import subprocess
 import sys
-import time
 from collections.abc import Callable
-from itertools import pairwise
 from pathlib import Path
 
 from confluent_kafka.admin import AdminClient, NewTopic
-from measuring import WITHOUT_FSYNC, Figures, cpu_seconds, java_variables, resident_mib, steady
+from measuring import WITHOUT_FSYNC, Figures, java_variables, steady
 from node import Launcher
 from process import Process
 from waiting import until
@@ -82,76 +80,15 @@ def drain(nodes: Nodes, count: int, workers: int, limit: int = 0) -> Figures:
     return steady(nodes.all(), count, lambda: nodes.load("drain", count, workers, limit, 0))
 
 
-def backlog(nodes: Nodes, records: int, _: int) -> Figures:
-    nodes.create_topics([TOPIC], 4)
-    nodes.load("fill", records // 5)
-    figures = nodes.load("drain", records // 5, WORKERS, 0, JOB_MS)
-    return figures | {"ideal_percent": 100 * figures["per_s"] / (WORKERS * 1000 / JOB_MS)}
-
-
 def latency(nodes: Nodes, _: int, seconds: int) -> Figures:
     nodes.create_topics([TOPIC], 4)
     return nodes.load("latency", 2000, seconds * 2 // 3)
 
 
-def failover(nodes: Nodes, *_: int) -> Figures:
-    nodes.create_topics([TOPIC], 1)
-    with Process(nodes.scratch, "load", nodes.command("confirm", 100)) as load:
-
-        def times() -> list[int]:
-            load.check()
-            return list(map(int, load.output.read_text().split("\n")[:-1]))
-
-        def await_progress() -> int:
-            before = len(times())
-            until("jobs are confirmed", lambda: len(times()) > before + 200)
-            return before
-
-        await_progress()
-        gaps: list[int] = []
-        for process in nodes.all():
-            process.kill()
-            first = await_progress() - 1
-            gaps.append(max(later - earlier for earlier, later in pairwise(times()[first:])))
-            process.start()
-            nodes.await_replicas()
-    return {"max_ms": max(gaps)}
-
-
-def idle(nodes: Nodes, _: int, seconds: int) -> Figures:
-    groups, partitions, seconds = 100, 100, seconds // 3
-    nodes.create_topics([TOPIC], partitions)
-    nodes.load("fill", partitions)
-    nodes.load("drain", partitions, 1, 0, 0)
-    before_mib = resident_mib(nodes.all())
-    with Process(nodes.scratch, "load", nodes.command("idle", groups, partitions)) as load:
-        until("all groups are idle", lambda: load.check() or load.output.read_text())
-        # The first period lets Kafka's compiler finish.
-        for _ in range(2):
-            before = cpu_seconds(nodes.all())
-            time.sleep(seconds)
-        return {
-            "cpu_percent": 100 * (cpu_seconds(nodes.all()) - before) / seconds,
-            "kib": 1024 * (resident_mib(nodes.all()) - before_mib) / (groups * partitions),
-        }
-
-
-def streams(nodes: Nodes, *_: int) -> Figures:
-    topics, partitions = 50, 100
-    nodes.create_topics([f"{TOPIC}-{number}" for number in range(topics)], partitions)
-    figures = steady(nodes.all(), 1, lambda: nodes.load("settle", 500, topics, topics * partitions))
-    return figures | {"cpu_ms": figures["cpu_us"] / 1000}
-
-
 # The number of nodes, and a function of the nodes, RECORDS and SECONDS.
 SCENARIOS: dict[str, tuple[int, Callable[[Nodes, int, int], Figures]]] = {
     "batches": (1, lambda nodes, records, _: drain(nodes, records // 2, 4)),
-    "single": (3, lambda nodes, records, _: drain(nodes, records // 200, 8, limit=1)),
     "latency": (1, latency),
-    "backlog": (1, backlog),
-    "failover": (3, failover),
-    "idle": (1, idle),
-    "streams": (1, streams),
 }
 
 

@@ -14,6 +14,9 @@ import (
 	"github.com/twmb/franz-go/pkg/kmsg"
 )
 
+// lookAgain is the pause between two polls.
+const lookAgain = time.Millisecond
+
 // The number of replicas that the configuration of the servers says.
 const serversDefault = -1
 

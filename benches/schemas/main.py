@@ -23,16 +23,13 @@ from pathlib import Path
 
 from cluster import free_ports
 from confluent_kafka import Producer
-from connect_worker import Worker
 from maven import class_path
 from measuring import Figures, resident_mib, steady
-from postgres import Postgres
 from process import Process
 from registry import Node, Registry
 from waiting import Failure, expect, until
 
 HERE = Path(__file__).parent
-EXAMPLE = HERE.parent.parent / "examples/cdc"
 VERSIONS_PER_SUBJECT = 10
 
 
@@ -144,59 +141,7 @@ def serde(setup: Setup) -> Figures:
     return json.loads(subprocess.check_output([*(java if setup.is_reference else [setup.load]), str(setup.records)]))
 
 
-def cdc(setup: Setup) -> Figures:
-    converter = "org.apache.kafka.connect.json.JsonConverter" if setup.is_reference else "io.confluent.connect.avro.AvroConverter"
-    properties = {"bootstrap.servers": setup.servers, "config.providers": "env"}
-    properties["config.providers.env.class"] = "org.apache.kafka.common.config.provider.EnvVarConfigProvider"
-    rows, folder = setup.records // 20, setup.node.scratch
-    with (
-        Postgres(folder) as database,
-        Worker(setup.node.klamm, folder, "worker", properties, standalone=[], TOPIC_PREFIX="shop") as worker,
-    ):
-        database.sql("CREATE TABLE customers (id bigserial PRIMARY KEY, name text, credit numeric(9, 2), at timestamp)")
-        for name, connection in (("source", database.source_config()), ("sink", database.sink_config())):
-            config = json.loads((EXAMPLE / f"{name}.json").read_text())["config"] | connection
-            for part in ("key", "value"):
-                config[f"{part}.converter"] = converter
-                if not setup.is_reference:
-                    config[f"{part}.converter.schema.registry.url"] = setup.registry.url
-            worker.put(name, config)
-
-        def copy(count: int) -> Figures:
-            values = "md5(random()::text), random() * 1000, now()"
-            insert = f"INSERT INTO customers (name, credit, at) SELECT {values} FROM generate_series(1, 100);"
-            database.sql(insert * (count // 100))
-            until("the copy exists", lambda: database.sql("SELECT to_regclass('customers_copy')"))
-            last = "SELECT 1 FROM customers_copy WHERE id = (SELECT max(id) FROM customers)"
-            until("the copy is complete", lambda: database.sql(last))
-            return {}
-
-        copy(100)
-        figures = steady([worker.process], rows, lambda: copy(rows))
-        expect("rows that differ", database.sql("TABLE customers EXCEPT TABLE customers_copy"), "")
-        return figures
-
-
-def checks(setup: Setup) -> Figures:
-    """The reference is a topic without validation, on a node that has no topic with it."""
-    rule = [] if setup.is_reference else ["--config", "confluent.value.schema.validation=true"]
-    setup.tool("topics", "--create", "--topic", "checked", *rule)
-    setup.tool("topics", "--create", "--topic", "other")
-    schema_id = setup.registry.register("checked-value", '"bytes"')["id"]
-    payload = setup.node.scratch / "payload"
-    payload.write_bytes(schema_id.to_bytes(5, "big").ljust(1024, b"x"))
-    options = ["--num-records", setup.records, "--throughput", -1, "--payload-file", payload]
-
-    def produce(topic: str) -> Figures:
-        setup.tool("producer-perf-test", "--topic", topic, *options)
-        return {}
-
-    nodes = list(setup.node.processes.values())
-    checked, other = (steady(nodes, setup.records, lambda it=it: produce(it))["cpu_us"] for it in ("checked", "other"))
-    return {"cpu_us": checked, "other_cpu_us": other}
-
-
-SCENARIOS: dict[str, Callable[[Setup], Figures]] = {it.__name__: it for it in (reads, large, serde, cdc, checks)}
+SCENARIOS: dict[str, Callable[[Setup], Figures]] = {it.__name__: it for it in (reads, large, serde)}
 
 
 def main() -> None:

@@ -13,26 +13,20 @@ At the full size:
 import json
 import mmap
 import os
-import shutil
-import subprocess
 import sys
 import time
 from collections.abc import Callable
 from contextlib import ExitStack
-from itertools import product
 from pathlib import Path
 
 sys.path.append(str(Path(__file__).resolve().parents[2] / "tests/compat/tiering"))
 
-from many_segments import restart
-from measured_node import GIB, MIB, RECORD_BYTES, Setup
+from measured_node import MIB, RECORD_BYTES, Setup
 from measuring import Figures, cpu_seconds
-from process import KAFKA, Process
-from seaweed import Seaweed
+from process import Process
 from waiting import Failure, expect
 
 LOAD = Path(__file__).resolve().parent.parent / "load/run"
-DELAY_SECONDS = 0.05
 READERS = 100
 WARM_UP_SECONDS = 1
 
@@ -68,49 +62,6 @@ def directory(setup: Setup) -> Figures:
         for topic in ("first", "second"):
             cycle(topic, setup.records // 2)
         return cycle("measured", setup.records)
-
-
-def rclone() -> str:
-    """From PATH, or else from conda-forge."""
-    installation = KAFKA.resolve().parent.parent / ".kafka/rclone"
-    if found := shutil.which("rclone") or shutil.which(installation / "bin/rclone"):
-        return str(found)
-    if not shutil.which("micromamba"):
-        raise Failure("install rclone or micromamba")
-    subprocess.run(["micromamba", "create", "-qy", "-p", installation, "-c", "conda-forge", "rclone"], stdout=sys.stderr, check=True)
-    return str(installation / "bin/rclone")
-
-
-def rclone_cat(endpoint: str, prefix: str) -> float:
-    """The seconds for all segments below a prefix."""
-    keys = {"provider": "Other", "endpoint": endpoint, "region": "x"}
-    keys |= {"access-key-id": Seaweed.access_key, "secret-access-key": Seaweed.secret_key}
-    command = [rclone(), "cat", f":s3:{Seaweed.bucket}/{prefix}/", "--include=*.log", "--config=", "--quiet"]
-    command += [f"--s3-{key}={value}" for key, value in keys.items()]
-    started = time.monotonic()
-    subprocess.run(command, stdout=subprocess.DEVNULL, env={"AWS_EC2_METADATA_DISABLED": "true"}, check=True)
-    return time.monotonic() - started
-
-
-def s3(setup: Setup) -> Figures:
-    """Both read the segments that Klamm has uploaded, after a smaller topic."""
-    with setup.on_s3() as (node, seaweed, proxy):
-
-        def cycle(topic: str, records: int) -> Figures:
-            proxy.delay_seconds = 0
-            node.fill(topic, records, segment_bytes=records * RECORD_BYTES // 4)
-            node.tier([topic])
-            count, prefix = node.first_local_offset(topic), seaweed.names(f"{topic}-")[0].rpartition("/")[0]
-            settle(count * RECORD_BYTES)
-            proxy.delay_seconds = DELAY_SECONDS
-            proxy.requests.clear()
-            seconds = rclone_cat(proxy.url, prefix) if setup.is_reference else node.read(topic, count)
-            expect("segments were downloaded", any(".log" in path for _, path, _ in proxy.requests), True)
-            size = count * RECORD_BYTES
-            return {"mb_per_s": size / 1e6 / seconds, "requests_per_gib": len(proxy.requests) * GIB / size}
-
-        cycle("first", setup.records // 20)
-        return cycle("measured", setup.records // 2)
 
 
 def live(setup: Setup) -> Figures:
@@ -168,25 +119,7 @@ def live(setup: Setup) -> Figures:
     }
 
 
-def idle(setup: Setup) -> Figures:
-    """Each partition has a local record, and one more has remote segments. The scrubber's requests are listings."""
-    topics, partitions = [f"idle-{it}" for it in range(10)], max(setup.records // 1000, 1)
-    with setup.on_s3() as (node, _, proxy):
-        node.fill("copied", 4 * MIB // RECORD_BYTES, segment_bytes=MIB)
-        node.tier(["copied"])
-        proxy.requests.clear()
-        for topic in topics:
-            node.create_topic_with(topic, partitions, {"remote.storage.enable": "true"})
-        with node.producer() as send:
-            for topic, partition in product(topics, range(partitions)):
-                send(topic, b"x", partition=partition)
-        time.sleep(setup.seconds)
-        node.check()
-        listings = sum("list-type=" in path for _, path, _ in proxy.requests)
-        return {"requests": len(proxy.requests) - listings, "listings": listings}
-
-
-SCENARIOS: dict[str, Callable[[Setup], Figures]] = {it.__name__: it for it in (directory, s3, restart, live, idle)}
+SCENARIOS: dict[str, Callable[[Setup], Figures]] = {it.__name__: it for it in (directory, live)}
 
 
 def main() -> None:

@@ -15,7 +15,7 @@ import sys
 import threading
 import time
 from array import array
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from dataclasses import dataclass
@@ -24,7 +24,7 @@ from pathlib import Path
 
 from kazoo.client import KazooClient
 from kazoo.exceptions import ConnectionLoss
-from measuring import Figures, cpu_seconds, resident_mib, steady
+from measuring import Figures, steady
 from waiting import until
 from zookeeper import Apache, Ensemble, Klamm, client
 
@@ -70,30 +70,6 @@ def requests(setup: Setup, operation: str, count: int) -> Figures:
     return measure(SINGLE) | {f"pipelined_{name}": value for name, value in measure(PIPELINED).items()}
 
 
-def tree(setup: Setup) -> Figures:
-    ensemble, servers = setup.ensemble, setup.ensemble.servers
-    setup.fill(setup.size)
-    setup.load("write", WRITERS, setup.size // 5, setup.size)
-    times = setup.load("write", WRITERS, setup.size, setup.size)
-    snapshots = snapshot_periods(ensemble)
-    during = (it for it in times if any(start <= it[0] <= end for start, end in snapshots))
-    figures = rate(times) | {"p99_ms": p99_ms(times), "snapshot_p99_ms": p99_ms(during)}
-    ensemble.stop()
-    ensemble.start()
-    setup.load("read", (len(servers), 1), len(servers), setup.size)
-    totals = {"ready_cpu_s": cpu_seconds(servers), "resident_mib": resident_mib(servers)}
-    return figures | {name: total / len(servers) for name, total in totals.items()}
-
-
-def snapshot_periods(ensemble: Ensemble) -> list[tuple[float, float]]:
-    """The times of the creation and of the last write of each snapshot file."""
-    patterns = ("snapshot.*", "*.checkpoint*")
-    files = [file for server in ensemble.servers for pattern in patterns for file in server.data.rglob(pattern)]
-    # A file may be renamed meanwhile.
-    output = subprocess.run(["stat", "--format=%.3W %.3Y", *files], capture_output=True, check=False).stdout
-    return [(float(start), float(end)) for start, end in map(bytes.split, output.splitlines())]
-
-
 def failover(setup: Setup) -> Figures:
     setup.fill(setup.size // 100)
     waits = [longest_wait_ms(setup.ensemble, number) for number in range(KILLS)]
@@ -131,15 +107,9 @@ def rate(times: Times) -> Figures:
     return {"per_s": len(times) / (sum(max(times)) - min(times)[0])}
 
 
-def p99_ms(times: Iterable[tuple[float, float]]) -> float:
-    latencies = sorted(latency for _, latency in times)
-    return latencies[len(latencies) * 99 // 100] * 1000
-
-
 SCENARIOS: dict[str, Callable[[Setup], Figures]] = {
     "read": lambda setup: requests(setup, "read", setup.size // 4),
     "write": lambda setup: requests(setup, "write", setup.size // 10),
-    "tree": tree,
     "failover": failover,
 }
 

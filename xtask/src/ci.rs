@@ -7,7 +7,7 @@ mod macos;
 use std::path::Path;
 use std::process::Command;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::stages::{self, Stage};
 use crate::{codegen, compat_page, tidy, workspace};
@@ -33,6 +33,7 @@ const LONG_STAGES: &[Stage] = &[
     Stage { name: "macOS target", work: macos::check_target },
     Stage { name: "portable side", work: macos::test_portable_side },
     Stage { name: "node alone", work: test_node_alone },
+    Stage { name: "binary size", work: check_binary_size },
 ];
 
 const ACTIONLINT: &str = "github.com/rhysd/actionlint/cmd/actionlint@v1.7.12";
@@ -68,6 +69,16 @@ fn named(names: &[String]) -> Result<Vec<Stage>> {
         stage.with_context(|| format!("find stage {name:?} among {known:?}"))
     };
     names.iter().map(find).collect()
+}
+
+/// Checks the size of the program that `cargo install` builds.
+fn check_binary_size(root: &Path) -> Result<()> {
+    const BYTES_MAX: u64 = 85_000_000;
+    let program = workspace::built_for_release(root, "klamm")?;
+    let bytes = program.metadata().context("read the program's size")?.len();
+    println!("{} has {bytes} bytes", program.display());
+    ensure!(bytes <= BYTES_MAX, "check the program's size: the limit is {BYTES_MAX} bytes");
+    Ok(())
 }
 
 fn check_format(root: &Path) -> Result<()> {

@@ -13,9 +13,18 @@ const CORPUS: &str = "fuzz/corpus";
 /// A shorter run is not worth the optimized build, which takes a quarter of an hour on two cores.
 const OPTIMIZED_SECONDS_MIN: u32 = 60;
 
-/// Writes the seeds of `target` and runs it for some seconds.
+/// Runs a target for some seconds. The name `all` runs each target for that time, from one build.
 pub(crate) fn run(root: &Path, target: &str, seconds: &str) -> Result<()> {
     let seconds: u32 = seconds.parse().with_context(|| format!("read seconds `{seconds}`"))?;
+    if target != "all" {
+        return seed_and_fuzz(root, target, seconds);
+    }
+    let files = workspace::sorted_entries(&root.join("fuzz/fuzz_targets"))?;
+    let mut targets = files.iter().filter_map(|file| file.file_stem()?.to_str());
+    targets.try_for_each(|target| seed_and_fuzz(root, target, seconds))
+}
+
+fn seed_and_fuzz(root: &Path, target: &str, seconds: u32) -> Result<()> {
     let mut write_seeds = Command::new(workspace::built_alone(root, "fuzz-targets")?);
     workspace::run(write_seeds.arg(target).arg(root.join(CORPUS).join(target)))?;
     fuzz(root, target, seconds)

@@ -1,4 +1,4 @@
-//! The source and the program of the latest release, with which this tree must stay compatible.
+//! The program of the latest release, from which a cluster must upgrade to this tree.
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -17,7 +17,7 @@ const PROGRAM_VARIABLE: &str = "KLAMM_RELEASED_PROGRAM";
 ///
 /// # Errors
 /// When the repository lacks the commit, as a shallow clone does.
-pub(crate) fn export(root: &Path, folder: &Path) -> Result<PathBuf> {
+fn export(root: &Path, folder: &Path) -> Result<PathBuf> {
     let archive = folder.join("source.tar");
     let mut git = Command::new("git");
     git.args(["archive", "--prefix=source/", COMMIT, "--output"]).arg(&archive);

@@ -11,7 +11,6 @@
 )]
 
 mod bench;
-mod build_cost;
 mod certificates;
 mod chaos;
 mod ci;
@@ -39,7 +38,7 @@ use anyhow::{Result, bail};
 const USAGE: &str = "usage: cargo xtask <chore>
   tidy                     check what no compiler checks: layers, fences, sizes, names, pages
   ci                       the whole gate: format, tidy, dependencies, lints, tests, documentation
-  ci --full                the same, then the checks for macOS and of a node alone
+  ci --full                the same, then the checks for macOS, of a node alone and of the size
   ci --only STAGE...       some of these stages
   ci --except STAGE...     all but some of the default stages
   rotation [--list] [--jobs N] [--budget SECONDS] [--limit SECONDS] [--background FILE]
@@ -50,12 +49,11 @@ const USAGE: &str = "usage: cargo xtask <chore>
   codegen [--check]        write the generated code from the message definitions
   docs [--check]           write the pages that are made from the tree
   docs --site              render the manual into target/site; needs mdBook
-  build-cost [--record]    check or store the numbers of packages and programs, and the code size
   dist [--pgo | --program PATH] [artifact]...
                            build the image and the packages into target/dist, with checksums
   compat [scenario]...     compare with Apache Kafka itself; needs Java 17, Maven, Python 3, Go,
                            Node.js
-  compat --full            the same, and what takes long
+  compat --full            run all scenarios instead of those of [always]
   compat --program PATH [scenario]...
                            compare another build of klamm
   compat clients [client]...
@@ -68,15 +66,13 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            check or store the allocations and system calls per record; needs strace
   bench [--rounds N] [--kafka-rounds N] [--stall-repeats N] [--only SCENARIO,...] [--quick]
         [--page [--all]] [--program PATH [--commit ID]] [--null PATH]
-        [txn | cluster | rates | neighbors | failover | tls | acls | client | streams | connect]
-        [zookeeper | console | groups | growth | schemas | tiered | --slow-disk | --scale]
-        [balance | fsync | --recovery | --build | --again]
+        [txn | cluster | rates | neighbors | failover | client | streams | connect]
+        [zookeeper | console | groups | schemas | tiered | --scale]
+        [balance | fsync | --recovery | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go
   bench --beside PROGRAM [--all] [the same options]
                            measure beside another build of klamm, or for streams of load-streams;
                            --all adds Apache Kafka and the null server
-  bench build [--only test|edit|install|minimal...] [--page] [COMMIT]...
-                           compare the times to build, test and install fresh clones
   chaos [--faults N] [--seed S] [--client java|librdkafka|franz-go]... [--program PATH]
         [--replicas 1 | --cut | --network | --disks] [--secure] [--idle-partitions N]
         [--tier] [--queue] [--balancer] [--only TEXT] [--keep]
@@ -87,7 +83,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
   mutants [--quick] [--only NAME]... [--part K/N]
                            put known bugs into the code, and show what finds them
   mutants --list           describe the known bugs
-  fuzz <target> <seconds>  run a fuzz target; needs cargo-fuzz and a nightly compiler";
+  fuzz <target> <seconds>  run a fuzz target, or all; needs cargo-fuzz and a nightly compiler";
 
 fn main() -> ExitCode {
     let command = Vec::from_iter(std::env::args().skip(1)).join(" ");
@@ -120,7 +116,6 @@ fn run() -> Result<()> {
         ("docs", []) => docs::write(&root),
         ("docs", [check]) if check == "--check" => docs::check(&root),
         ("docs", [site]) if site == "--site" => docs::site::build(&root),
-        ("build-cost", arguments) => build_cost::run(&root, arguments),
         ("dist", arguments) => dist::run(&root, arguments),
         ("fuzz", [target, seconds]) => fuzz::run(&root, target, seconds),
         ("mutants", arguments) => mutants::run(&root, arguments),

@@ -121,17 +121,6 @@ pub(crate) fn built_example(root: &Path, name: &str) -> Result<PathBuf> {
     built(root, &format!("examples/{name}"))
 }
 
-/// Makes the same build as [`built`], and returns Cargo's JSON messages, which name every file of
-/// that build.
-///
-/// # Errors
-/// When it does not build.
-pub(crate) fn built_messages(root: &Path) -> Result<String> {
-    let format = "--message-format=json-render-diagnostics";
-    let messages = output(build_programs(root).arg(format))?;
-    Ok(String::from_utf8_lossy(&messages).into_owned())
-}
-
 /// As [`built`], optimized.
 ///
 /// # Errors

@@ -4,7 +4,6 @@
 #![forbid(unsafe_code)]
 
 mod queue;
-mod streams;
 
 use std::io::{self, Write};
 
@@ -26,11 +25,6 @@ async fn main() -> Result<()> {
             queue.drain(count, workers, limit, job_ms).await?
         }
         ("latency", &[rate, seconds]) => queue.latency(rate, seconds).await?,
-        ("confirm", &[rate]) => queue.print_confirmations(rate).await?,
-        ("idle", &[groups, partitions]) => queue.idle(groups, partitions).await?,
-        ("settle", &[members, topics, tasks]) => {
-            streams::settle(&cluster, topic, members, topics, tasks).await?
-        }
         _ => bail!("unknown command, or wrong number of arguments: {command}"),
     };
     let fields = figures.iter().map(|(name, value)| format!("\"{name}\": {value}"));

@@ -1,6 +1,5 @@
 //! Workloads of share groups. Each run has new groups, which start at the earliest offset.
 
-use std::io::{self, Write};
 use std::time::Duration;
 
 use anyhow::{Context, Result};
@@ -70,28 +69,6 @@ impl Queue<'_> {
         latencies.sort_unstable();
         let at = |percent: usize| latencies[latencies.len() * percent / 100].as_secs_f64() * 1e3;
         Ok(vec![("p50_ms", at(50)), ("p99_ms", at(99))])
-    }
-
-    /// Prints the time of each confirmed delivery in milliseconds, until it is killed.
-    pub(crate) async fn print_confirmations(&self, rate: u32) -> Result<Figures> {
-        let (mut results, start) = (self.start(1, 1, 0, Duration::ZERO).await?, Instant::now());
-        tokio::spawn(async move {
-            while let Some(result) = results.recv().await {
-                if result.is_ok() {
-                    let _ = writeln!(io::stdout(), "{}", start.elapsed().as_millis());
-                }
-            }
-        });
-        self.produce(start, rate, u32::MAX).await?;
-        Ok(Vec::new())
-    }
-
-    /// Each group reads one record of each partition. Then they poll until the process is killed.
-    pub(crate) async fn idle(&self, groups: u32, partitions: u32) -> Result<Figures> {
-        let mut results = self.start(groups, 1, 0, Duration::ZERO).await?;
-        receive(&mut results, groups * partitions).await?;
-        writeln!(io::stdout(), "idle")?;
-        std::future::pending().await
     }
 
     /// Starts the workers once all have an assignment. A `limit` of 0 takes whole batches.

@@ -13,9 +13,7 @@ import org.apache.kafka.streams.StreamsBuilder;
 import org.apache.kafka.streams.Topology;
 import org.apache.kafka.streams.kstream.Consumed;
 import org.apache.kafka.streams.kstream.Grouped;
-import org.apache.kafka.streams.kstream.JoinWindows;
 import org.apache.kafka.streams.kstream.Materialized;
-import org.apache.kafka.streams.kstream.Produced;
 import org.apache.kafka.streams.kstream.TimeWindows;
 import org.apache.kafka.streams.state.RocksDBConfigSetter;
 import org.rocksdb.BlockBasedTableConfig;
@@ -28,7 +26,7 @@ import org.rocksdb.WriteBufferManager;
 
 /** The applications that are measured. ../src/applications.rs has the same topologies. */
 public final class Applications {
-    /** Runs until standard input ends, and starts again without local state at each line. */
+    /** Runs until standard input ends. */
     public static void main(String[] arguments) throws Exception {
         Properties properties = new Properties();
         properties.put("application.id", "bench");
@@ -39,27 +37,20 @@ public final class Applications {
             properties.put(parts[0], parts[1]);
         }
         BufferedReader input = new BufferedReader(new InputStreamReader(System.in, StandardCharsets.UTF_8));
-        while (true) {
-            KafkaStreams streams = new KafkaStreams(topology(arguments[0]), properties);
-            CountDownLatch running = new CountDownLatch(1);
-            streams.setStateListener((state, previous) -> {
-                if (state == KafkaStreams.State.RUNNING) {
-                    running.countDown();
-                } else if (state == KafkaStreams.State.ERROR) {
-                    Runtime.getRuntime().halt(1);
-                }
-            });
-            streams.start();
-            running.await();
-            System.out.println("RUNNING");
-            String line = input.readLine();
-            streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
-            if (line == null) {
-                return;
+        KafkaStreams streams = new KafkaStreams(topology(arguments[0]), properties);
+        CountDownLatch running = new CountDownLatch(1);
+        streams.setStateListener((state, previous) -> {
+            if (state == KafkaStreams.State.RUNNING) {
+                running.countDown();
+            } else if (state == KafkaStreams.State.ERROR) {
+                Runtime.getRuntime().halt(1);
             }
-            streams.cleanUp();
-            System.out.println("STOPPED");
-        }
+        });
+        streams.start();
+        running.await();
+        System.out.println("RUNNING");
+        input.readLine();
+        streams.close(CloseOptions.groupMembershipOperation(CloseOptions.GroupMembershipOperation.LEAVE_GROUP));
     }
 
     private static Topology topology(String name) {
@@ -78,10 +69,6 @@ public final class Applications {
                 .count(Materialized.as("store"))
                 .toStream()
                 .to("output");
-            case "join" -> app.stream("input", events)
-                .leftJoin(app.stream("other", events), (left, right) -> right == null ? 0L : 1L,
-                    JoinWindows.ofTimeDifferenceWithNoGrace(Duration.ofSeconds(10)))
-                .to("output", Produced.valueSerde(Serdes.Long()));
             case "latest" -> app.stream("input", events)
                 .groupByKey()
                 .reduce((old, value) -> value, Materialized.as("store"))

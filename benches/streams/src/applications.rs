@@ -4,33 +4,26 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::{Context, Result, bail};
-use klamm_streams::{Bytes, Config, JoinWindows, Streams, TimeWindows};
+use klamm_streams::{Bytes, Config, Streams, TimeWindows};
 use tokio::task::spawn_blocking;
 
-use crate::{APPLICATION_ID, INPUT, OTHER_INPUT, OUTPUT, STORE};
+use crate::{APPLICATION_ID, INPUT, OUTPUT, STORE};
 
-/// Runs until standard input ends, and starts again without local state at each line.
+/// Runs until standard input ends.
 pub(crate) async fn run(name: &str, properties: &[&str]) -> Result<()> {
     let properties: Option<BTreeMap<_, _>> =
         properties.iter().map(|property| property.split_once('=')).collect();
     let properties = properties.context("read properties: expected KEY=VALUE")?;
     let config = properties.iter().fold(Config::new(""), |it, (key, value)| it.set(*key, value));
-    loop {
-        let instance = topology(name)?.start(config.clone()).await?;
-        instance.wait_until_running().await?;
-        println!("RUNNING");
-        let line_len = tokio::select! {
-            biased;
-            stopped = instance.stopped() => return Ok(stopped?),
-            read = spawn_blocking(|| std::io::stdin().read_line(&mut String::new())) => read??,
-        };
-        instance.close().await?;
-        if line_len == 0 {
-            return Ok(());
-        }
-        std::fs::remove_dir_all(properties.get("state.dir").context("state.dir is not set")?)?;
-        println!("STOPPED");
-    }
+    let instance = topology(name)?.start(config).await?;
+    instance.wait_until_running().await?;
+    println!("RUNNING");
+    tokio::select! {
+        biased;
+        stopped = instance.stopped() => return Ok(stopped?),
+        read = spawn_blocking(|| std::io::stdin().read_line(&mut String::new())) => read??,
+    };
+    Ok(instance.close().await?)
 }
 
 fn topology(name: &str) -> Result<Streams> {
@@ -50,11 +43,6 @@ fn topology(name: &str) -> Result<Streams> {
             .count(STORE)
             .to_stream()
             .to(OUTPUT),
-        "join" => {
-            let windows = JoinWindows::new(Duration::from_secs(10));
-            let is_matched = |_: &_, right: Option<&_>| i64::from(right.is_some());
-            stream(INPUT).left_join_stream(&stream(OTHER_INPUT), is_matched, windows).to(OUTPUT);
-        }
         "latest" => {
             stream(INPUT).group_by_key().reduce(|_, new| new.clone(), STORE).to_stream().to(OUTPUT);
         }

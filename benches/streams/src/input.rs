@@ -9,7 +9,7 @@ use anyhow::{Result, bail};
 use client::admin::NewTopic;
 use client::{Admin, Cluster, Producer, Record};
 
-use crate::{APPLICATION_ID, INPUT, OTHER_INPUT, OUTPUT, STORE};
+use crate::{APPLICATION_ID, INPUT, OUTPUT, STORE};
 
 const VOCABULARY: f64 = 50_000.0;
 const WORDS_PER_LINE: u64 = 10;
@@ -18,13 +18,11 @@ const EVENT_BYTES: usize = 100;
 const ENTRY_BYTES: usize = 1000;
 const FIRST_TIMESTAMP: u64 = 1_767_225_600_000;
 const RECORDS_PER_MS: u64 = 10;
-/// The distance from a left record to its match: a multiple of three, and a second of event time.
-const MATCH_DISTANCE: u64 = 9999;
 
 static FAILURE: OnceLock<client::Error> = OnceLock::new();
 
 pub(crate) async fn create(cluster: &Cluster, partitions: i32) -> Result<()> {
-    let names = [INPUT, OTHER_INPUT, OUTPUT, &changelog()].map(str::to_owned);
+    let names = [INPUT, OUTPUT, &changelog()].map(str::to_owned);
     let topics = names.map(|name| NewTopic::new(name, partitions, 1));
     for (_, outcome) in Admin::new(cluster)?.create_topics(&topics).await {
         outcome?;
@@ -45,12 +43,6 @@ pub(crate) async fn produce(cluster: &Cluster, kind: &str, numbers: Range<u64>) 
         let record = match kind {
             "words" => Record::new(INPUT, line(number)),
             "windows" => keyed(INPUT, mix(number) % WINDOW_KEYS, EVENT_BYTES),
-            // Every third record is a right record, and matches an earlier left record.
-            "join" if number % 3 == 2 => {
-                let earlier = number.checked_sub(MATCH_DISTANCE).map_or(number - 2, |it| it - 1);
-                keyed(OTHER_INPUT, earlier, EVENT_BYTES)
-            }
-            "join" => keyed(INPUT, number, EVENT_BYTES),
             "state" => keyed(&changelog, number, ENTRY_BYTES),
             "updates" => keyed(INPUT, mix(number) % numbers.start.max(1), ENTRY_BYTES),
             _ => bail!("produce: `{kind}` is not a kind of input"),

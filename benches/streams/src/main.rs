@@ -5,9 +5,7 @@
 //! create ADDRESS PARTITIONS          creates the input and output topics
 //! produce ADDRESS KIND FIRST COUNT   produces records, numbered from FIRST
 //! await ADDRESS                      waits until the application has committed all its input
-//! first ADDRESS                      waits for the first result
 //! sum ADDRESS                        prints the sum of the last result of each key
-//! latency ADDRESS SECONDS            prints the p50 and p99 from input to committed result, in ms
 //! ```
 
 #![forbid(unsafe_code)]
@@ -22,8 +20,6 @@ use client::Cluster;
 
 const APPLICATION_ID: &str = "bench";
 const INPUT: &str = "input";
-/// The right side of the join.
-const OTHER_INPUT: &str = "other";
 const OUTPUT: &str = "output";
 const STORE: &str = "store";
 
@@ -44,12 +40,7 @@ async fn main() -> Result<()> {
             input::produce(cluster, kind, first..first + count.parse::<u64>()?).await?;
         }
         ("await", []) => output::await_commits(cluster).await?,
-        ("first", []) => output::await_first(cluster).await?,
         ("sum", []) => println!("{}", output::sum(cluster).await?),
-        ("latency", [seconds]) => {
-            let [p50, p99] = output::latency_ms(cluster, seconds.parse()?).await?;
-            println!("{p50} {p99}");
-        }
         _ => bail!("read arguments: `{}` is not a command", arguments.join(" ")),
     }
     Ok(())

@@ -8,7 +8,6 @@ use anyhow::{Context, Result, ensure};
 use serde_json::Value;
 
 use super::probe::{self, Stalls};
-use crate::own_process::OwnProcess;
 use crate::{certificates, workspace};
 
 /// Builds the client and runs it.
@@ -19,8 +18,6 @@ pub(super) const CLIENT: &str = "benches/load/.bin/load";
 const SECONDS_MAX: &str = "720";
 /// Size of a record's value; key and headers are empty.
 pub(super) const RECORD_BYTES: &str = "1024";
-/// More records than are produced while anything is measured.
-const ENDLESS: &str = "1000000000";
 /// Records per second of the latency measurement of one server.
 pub(super) const RATE: u32 = 2000;
 /// Records per second of a consumer that reads as fast as it can.
@@ -52,18 +49,6 @@ pub(super) struct Rate<'a> {
     /// Written in turn; if empty, the client's partitioner chooses.
     pub(super) partitions: &'a [u32],
     pub(super) consumers: u32,
-}
-
-/// The records of many producers, the time for all, and the wait for one.
-pub(super) struct Acknowledged {
-    pub(super) records: f64,
-    pub(super) seconds: f64,
-    pub(super) p99_ms: f64,
-}
-
-/// A client that produces until this is dropped.
-pub(super) struct Producing {
-    process: OwnProcess,
 }
 
 /// Bytes sent or received, and the time for it.
@@ -116,41 +101,6 @@ impl<'a> Load<'a> {
         self.call(CLIENT, "delete", topic, &[]).map(drop)
     }
 
-    /// Opens connections at once, each with a login, and returns the seconds for it.
-    ///
-    /// # Errors
-    /// When a login fails.
-    pub(super) fn log_in(&self, connections: u32) -> Result<f64> {
-        seconds(&self.call(CLIENT, "logins", "", &["--connections", &connections.to_string()])?)
-    }
-
-    /// Creates ACLs, one of which gives [`USER`] access to all topics.
-    pub(super) fn create_acls(&self, count: u32) -> Result<()> {
-        self.call(CLIENT, "acls", "", &["--acls", &count.to_string(), "--for", USER]).map(drop)
-    }
-
-    /// Creates topics with one partition each, whose names start with `prefix`.
-    pub(super) fn create_topics(&self, prefix: &str, count: u32) -> Result<()> {
-        self.call(CLIENT, "topics", prefix, &["--topics", &count.to_string()]).map(drop)
-    }
-
-    /// The median time of a Metadata request for all topics.
-    ///
-    /// # Errors
-    /// When a response has fewer than `topics`.
-    pub(super) fn metadata_ms(&self, topics: u32) -> Result<f64> {
-        let line = self.call(CLIENT, "metadata", "", &["--topics", &topics.to_string()])?;
-        number(&parse(&line)?, "p50_ms")
-    }
-
-    /// Opens and closes TLS connections, each with one request, and returns the seconds for it.
-    ///
-    /// # Errors
-    /// When a connection fails.
-    pub(super) fn connect(&self, connections: u32) -> Result<f64> {
-        seconds(&self.call(CLIENT, "connect", "", &["--connections", &connections.to_string()])?)
-    }
-
     /// Creates a topic. Builds the client first if need be, so this is called before the others.
     pub(super) fn create(&self, topic: &str, partitions: u32) -> Result<()> {
         self.create_with(topic, partitions, &[])
@@ -190,25 +140,6 @@ impl<'a> Load<'a> {
         self.produce_with(topic, partitions.into(), &["--only", &all]).map(drop)
     }
 
-    /// Runs `count` producers that each send one record at a time to one of the partitions.
-    pub(super) fn producers(
-        &self,
-        topic: &str,
-        count: u32,
-        seconds: u64,
-        partitions: &[u32],
-    ) -> Result<Acknowledged> {
-        let (count, seconds) = (count.to_string(), seconds.to_string());
-        let only = joined_numbers(partitions);
-        let arguments = ["--producers", &count, "--seconds", &seconds, "--only", &only];
-        let result = parse(&self.call(CLIENT, "producers", topic, &arguments)?)?;
-        Ok(Acknowledged {
-            records: number(&result, "records")?,
-            seconds: number(&result, "seconds")?,
-            p99_ms: number(&result, "ack_p99_ms")?,
-        })
-    }
-
     /// The same with `keys` different keys, one after the other.
     ///
     /// # Errors
@@ -218,26 +149,6 @@ impl<'a> Load<'a> {
         let arguments = ["--records", &records, "--keys", &keys, "--acks", "1"];
         self.call(CLIENT, "produce", topic, &arguments)?;
         Ok(())
-    }
-
-    /// Lets a group of `members` rebalance several times, and returns the seconds for it.
-    ///
-    /// # Errors
-    /// When a member fails.
-    pub(super) fn rebalance(&self, topic: &str, members: u32) -> Result<f64> {
-        let arguments = ["--members", &members.to_string()];
-        seconds(&self.call(CLIENT, "members", topic, &arguments)?)
-    }
-
-    /// Lets `members` of a group with the consumer protocol get `share` partitions each, several
-    /// times, and returns the seconds for it.
-    ///
-    /// # Errors
-    /// When a member fails.
-    pub(super) fn settle(&self, topic: &str, members: u32, share: u32) -> Result<f64> {
-        let (members, share) = (members.to_string(), share.to_string());
-        let arguments = ["--members", &members, "--share", &share];
-        seconds(&self.call(CLIENT, "consumers", topic, &arguments)?)
     }
 
     /// # Errors
@@ -250,26 +161,6 @@ impl<'a> Load<'a> {
             p50_ms: number(&answer, "commit_p50_ms")?,
             p99_ms: number(&answer, "commit_p99_ms")?,
         })
-    }
-
-    /// Commits an offset of each of the partitions for each group, and returns the seconds that
-    /// took.
-    ///
-    /// # Errors
-    /// When one is refused.
-    pub(super) fn commit(&self, topic: &str, groups: u32, partitions: u32) -> Result<f64> {
-        let (groups, partitions) = (groups.to_string(), partitions.to_string());
-        let arguments = ["--groups", &groups, "--partitions", &partitions];
-        seconds(&self.call(CLIENT, "commit", topic, &arguments)?)
-    }
-
-    /// Waits until the offsets of all groups are shown, and returns the seconds that took.
-    ///
-    /// # Errors
-    /// When one is not there.
-    pub(super) fn wait_for_offsets(&self, topic: &str, groups: u32) -> Result<f64> {
-        let arguments = ["--groups", &groups.to_string()];
-        seconds(&self.call(CLIENT, "committed", topic, &arguments)?)
     }
 
     /// Reads from the beginning of all partitions.
@@ -310,16 +201,6 @@ impl<'a> Load<'a> {
         let arguments = [&["--records", number.as_str()], options].concat();
         transfer(&self.call(program, command, topic, &arguments)?, records)?;
         Ok(())
-    }
-
-    /// Produces into these partitions until the result is dropped.
-    pub(super) fn keep_producing(&self, topic: &str, partitions: &[u32]) -> Result<Producing> {
-        let mut command = Command::new(self.root.join(CLIENT));
-        command.args(["produce", "--bootstrap", &self.address.to_string()]);
-        command.args(["--topic", topic, "--records", ENDLESS, "--size", RECORD_BYTES]);
-        command.args(["--acks", "1", "--only", &joined_numbers(partitions)]);
-        let process = command.spawn().context("start a producer")?;
-        Ok(Producing { process: OwnProcess(process) })
     }
 
     /// A run at [`RATE`] on all partitions, with one consumer.
@@ -396,16 +277,6 @@ impl Rate<'_> {
         }
         let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
         latency(&self.load.call(CLIENT, "latency", self.topic, &arguments)?)
-    }
-}
-
-impl Producing {
-    /// # Errors
-    /// When the client has ended before because of an error, so that there was no load.
-    pub(super) fn end(mut self) -> Result<()> {
-        let ended = self.process.try_wait().context("look after a producer")?;
-        ensure!(ended.is_none(), "keep producing: it has ended");
-        Ok(())
     }
 }
 

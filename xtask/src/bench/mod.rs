@@ -8,15 +8,12 @@
 //!
 //! Invariant: no page is written without `--page`, nor from a run that is too small.
 
-mod acls;
 mod beside;
-mod build;
 mod clients;
 mod cluster;
 mod counts;
 mod failover;
 mod fsync;
-mod growth;
 mod lifecycle;
 mod load;
 mod machine;
@@ -29,11 +26,9 @@ mod results;
 mod scale;
 mod scripts;
 mod servers;
-mod slow_disk;
 mod statistics;
 mod streams;
 mod targets;
-mod tls;
 mod traffic;
 mod warm_up;
 
@@ -66,18 +61,7 @@ const STEAL: &str = "steal_percent";
 /// When the arguments are not understood, something does not build, or a server or the client
 /// fails.
 pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    if let [first, rest @ ..] = arguments
-        && first == "build"
-    {
-        return build::run(root, rest);
-    }
-    let options = Options::read(arguments)?;
-    measure_and_report(root, &options)?;
-    if options.chosen == Chosen::Growth {
-        println!("The results are complete. Deleting the partitions can take minutes.");
-        remove_lasting(&root.join(SCRATCH))?;
-    }
-    Ok(())
+    measure_and_report(root, &Options::read(arguments)?)
 }
 
 fn remove_lasting(scratch: &Path) -> Result<()> {
@@ -217,12 +201,6 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
     let scratch = root.join(SCRATCH);
     fs::create_dir_all(&scratch).context("create target/bench")?;
     let mut record = Record::new(root, options)?;
-    if *chosen == Chosen::Build {
-        for round in 1..=options.rounds {
-            record.keep("build", "klamm", round, lifecycle::build(root, &scratch)?);
-        }
-        return Ok(record.results);
-    }
     let programs = servers::programs(root, options)?;
     let allocations = Allocations::build(root, &scratch)?;
     let only = options.only.clone();
@@ -230,19 +208,6 @@ fn measure(root: &Path, options: &Options) -> Result<Results> {
     if *chosen == Chosen::Recovery {
         let visit = |bench: &Bench, server, keep: Keep| {
             keep("recovery", lifecycle::recovery(bench, server)?);
-            Ok(())
-        };
-        bench.rounds(options, visit, &mut record)?;
-        return Ok(record.results);
-    }
-    if *chosen == Chosen::SlowDisk {
-        if !slow_disk::is_possible() {
-            println!("There is no FUSE here, and without it no slow disk: nothing is measured.");
-            return Ok(record.results);
-        }
-        let visit = |bench: &Bench, server, keep: Keep| {
-            let work = || slow_disk::measure(bench, server);
-            keep("slow-disk", probe::repeat_stalled(bench.size.stall_repeats, work)?);
             Ok(())
         };
         bench.rounds(options, visit, &mut record)?;
@@ -275,9 +240,6 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         }
         Chosen::Failover => bench.rounds(options, failover::visit, record)?,
         Chosen::Fsync => bench.rounds(options, fsync::visit, record)?,
-        Chosen::Growth => bench.rounds(options, growth::visit, record)?,
-        Chosen::Tls => bench.rounds(options, tls::visit, record)?,
-        Chosen::Acls => bench.rounds(options, acls::visit, record)?,
         Chosen::Balance => scripts::measure_balance(bench, options, record)?,
         Chosen::Connect => {
             let visit = |bench: &Bench, it, keep: Keep| CONNECT.visit(bench, None, it, keep);
@@ -331,7 +293,7 @@ impl Bench<'_> {
                 visit(self, server, &mut keep)?;
             }
         }
-        if options.chosen == Chosen::Growth { Ok(()) } else { remove_lasting(&self.scratch) }
+        remove_lasting(&self.scratch)
     }
 
     /// Whether `--only` leaves a scenario in.

@@ -16,11 +16,9 @@ pub(super) enum Chosen {
     Rounds,
     /// Start after a kill, in rounds.
     Recovery,
-    /// Acknowledgements beside a slow disk, in rounds.
-    SlowDisk,
-    /// Many partitions, members, offsets, and a compaction, in rounds.
+    /// Many partitions, and a compaction, in rounds.
     Scale,
-    /// Transactions, and members of a group with the consumer protocol, in rounds.
+    /// Transactions, in rounds.
     Transactions,
     /// Three brokers that hold every record, in rounds.
     Cluster,
@@ -32,12 +30,6 @@ pub(super) enum Chosen {
     Failover,
     /// One node with and without fsync, in rounds.
     Fsync,
-    /// The cost of a record as the load grows in one dimension, in rounds.
-    Growth,
-    /// Transfers and new connections over TLS, in rounds.
-    Tls,
-    /// The cost of ACLs and of logins, in rounds.
-    Acls,
     /// The balancer's plans, a drain, and the cost of watching a cluster.
     Balance,
     /// The CPU time of client libraries, in rounds.
@@ -48,16 +40,14 @@ pub(super) enum Chosen {
     Connect,
     /// The web console in Chromium.
     Console,
-    /// Share groups and streams groups, in rounds.
+    /// Share groups, in rounds.
     Groups,
-    /// The schema registry, its serdes and its validation, in rounds.
+    /// The schema registry and its serdes, in rounds.
     Schemas,
-    /// Tiered storage on a directory and on S3.
+    /// Tiered storage.
     Tiered,
     /// Ensembles of Klamm and of Apache ZooKeeper, in rounds.
     ZooKeeper,
-    /// A clean release build.
-    Build,
     /// Only the page, from the stored results.
     Nothing,
 }
@@ -69,29 +59,16 @@ pub(super) struct Size {
     pub(super) records: u64,
     pub(super) latency_seconds: u64,
     pub(super) cold_seconds: u64,
-    pub(super) slow_disk_seconds: u64,
     pub(super) recovery_records: u64,
     pub(super) recovery_partitions: u32,
     pub(super) partitions: u32,
-    pub(super) members: u32,
     pub(super) transactions: u32,
-    pub(super) offsets: u32,
     pub(super) compacted_records: u64,
     /// Records that a broker has to catch up with.
     pub(super) missed_records: u64,
-    pub(super) idle_seconds: u64,
     pub(super) kills: u32,
     pub(super) suspensions: u32,
-    pub(super) busy_seconds: u64,
     pub(super) sustained_seconds: u64,
-    /// New TLS connections.
-    pub(super) connections: u32,
-    pub(super) acls: u32,
-    /// Simultaneous logins.
-    pub(super) logins: u32,
-    pub(super) producers: u32,
-    /// The most points of a growth curve.
-    pub(super) growth_points: usize,
     /// The most repetitions of a run in which the host stalled.
     pub(super) stall_repeats: u32,
 }
@@ -102,25 +79,15 @@ pub(super) const FULL: Size = Size {
     records: 1_000_000,
     latency_seconds: 15,
     cold_seconds: 8,
-    slow_disk_seconds: 15,
     recovery_records: 2_000_000,
     recovery_partitions: 1000,
     partitions: 10_000,
-    members: 1000,
     transactions: 5000,
-    offsets: 100_000,
     compacted_records: 5_000_000,
     missed_records: 5_000_000,
-    idle_seconds: 60,
     kills: 20,
     suspensions: 5,
-    busy_seconds: 600,
     sustained_seconds: 600,
-    connections: 5000,
-    acls: 100_000,
-    logins: 1000,
-    producers: 1000,
-    growth_points: usize::MAX,
     stall_repeats: 2,
 };
 
@@ -130,25 +97,15 @@ const QUICK: Size = Size {
     records: 100_000,
     latency_seconds: 3,
     cold_seconds: 3,
-    slow_disk_seconds: 5,
     recovery_records: 100_000,
     recovery_partitions: 100,
     partitions: 500,
-    members: 50,
     transactions: 200,
-    offsets: 10_000,
     compacted_records: 1_500_000,
     missed_records: 200_000,
-    idle_seconds: 5,
     kills: 3,
     suspensions: 2,
-    busy_seconds: 20,
     sustained_seconds: 10,
-    connections: 200,
-    acls: 1000,
-    logins: 100,
-    producers: 100,
-    growth_points: 3,
     stall_repeats: 0,
 };
 
@@ -211,9 +168,6 @@ impl Options {
                 "--null" => options.null = Some(value()?.into()),
                 "--all" => options.has_all_servers = true,
                 "fsync" => options.choose(Chosen::Fsync)?,
-                "growth" => options.choose(Chosen::Growth)?,
-                "tls" => options.choose(Chosen::Tls)?,
-                "acls" => options.choose(Chosen::Acls)?,
                 "balance" => options.choose(Chosen::Balance)?,
                 "client" => options.choose(Chosen::Clients)?,
                 "streams" => options.choose(Chosen::Streams)?,
@@ -229,9 +183,7 @@ impl Options {
                 "neighbors" => options.choose(Chosen::Neighbors)?,
                 "failover" => options.choose(Chosen::Failover)?,
                 "--recovery" => options.choose(Chosen::Recovery)?,
-                "--slow-disk" => options.choose(Chosen::SlowDisk)?,
                 "--scale" => options.choose(Chosen::Scale)?,
-                "--build" => options.choose(Chosen::Build)?,
                 "--again" => options.choose(Chosen::Nothing)?,
                 other => bail!("read arguments: `{other}` is unknown"),
             }
@@ -252,15 +204,13 @@ impl Options {
             | Chosen::Balance
             | Chosen::Console
             | Chosen::Tiered
-            | Chosen::Recovery
-            | Chosen::Build => {
+            | Chosen::Recovery => {
                 if self.writes_page {
                     PAGE_ROUNDS_MIN
                 } else {
                     1
                 }
             }
-            Chosen::Growth => PAGE_ROUNDS_MIN,
             _ => self.rounds,
         }
     }
@@ -269,15 +219,13 @@ impl Options {
     fn check(&self) -> Result<()> {
         let has_choice = matches!(
             self.chosen,
-            Chosen::Acls
-                | Chosen::Balance
+            Chosen::Balance
                 | Chosen::Cluster
                 | Chosen::Connect
                 | Chosen::Console
                 | Chosen::Failover
                 | Chosen::Fsync
                 | Chosen::Groups
-                | Chosen::Growth
                 | Chosen::Neighbors
                 | Chosen::Rates
                 | Chosen::Scale
@@ -289,8 +237,8 @@ impl Options {
         );
         ensure!(
             self.only.is_none() || has_choice,
-            "read --only: it is for acls, balance, cluster, connect, console, failover, fsync, \
-             groups, growth, neighbors, rates, schemas, streams, tiered, txn, zookeeper and --scale"
+            "read --only: it is for balance, cluster, connect, console, failover, fsync, \
+             groups, neighbors, rates, schemas, streams, tiered, txn, zookeeper and --scale"
         );
         if self.writes_page {
             ensure!(!self.is_quick(), "write page: --quick measures too little for it");
@@ -312,10 +260,10 @@ impl Options {
             let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             ensure!(is_id, "read --commit: `{commit}` is not a commit id");
         }
-        let can_compare = !matches!(self.chosen, Chosen::Build | Chosen::Clients | Chosen::Nothing);
+        let can_compare = !matches!(self.chosen, Chosen::Clients | Chosen::Nothing);
         ensure!(
             self.beside.is_none() || can_compare,
-            "read --beside: it is not for client, --build and --again"
+            "read --beside: it is not for client and --again"
         );
         Ok(())
     }
@@ -328,10 +276,10 @@ impl Options {
     pub(super) fn servers(&self) -> Vec<Server> {
         let has_kafka = !matches!(self.chosen, Chosen::Clients | Chosen::Console);
         let has_null = matches!(self.chosen, Chosen::Rounds | Chosen::Cluster | Chosen::Rates);
-        // No page shows the null server, so a run for the pages saves its time.
-        let wants_null = self.has_all_servers
-            || self.null.is_some()
-            || (self.beside.is_none() && !self.writes_page);
+        // The pages show the null server only beside one node.
+        let is_shown = !self.writes_page || self.chosen == Chosen::Rounds;
+        let wants_null =
+            self.has_all_servers || self.null.is_some() || (self.beside.is_none() && is_shown);
         let servers = [
             (has_kafka && self.kafka_rounds > 0).then_some(Server::Kafka),
             Some(Server::Klamm),
@@ -350,9 +298,9 @@ impl Options {
         let is_first = self.chosen == Chosen::Rounds;
         ensure!(
             is_first,
-            "read arguments: one of txn, cluster, rates, neighbors, failover, tls, acls, client, \
-             streams, connect, console, zookeeper, groups, growth, schemas, tiered, balance, \
-             fsync, --recovery, --slow-disk, --scale, --build, --again"
+            "read arguments: one of txn, cluster, rates, neighbors, failover, client, \
+             streams, connect, console, zookeeper, groups, schemas, tiered, balance, \
+             fsync, --recovery, --scale, --again"
         );
         self.chosen = chosen;
         Ok(())
@@ -397,10 +345,11 @@ mod tests {
         assert_eq!(servers("cluster --beside a --program b"), [Klamm, Beside]);
         assert_eq!(servers("cluster --beside a --null b"), [Klamm, Beside, Null]);
         assert_eq!(servers("rates --beside a --page"), [Kafka, Klamm, Beside]);
+        assert_eq!(servers("--page"), [Kafka, Klamm, Null]);
         assert_eq!(servers("cluster --page"), [Kafka, Klamm]);
         assert_eq!(servers("cluster --page --all"), [Kafka, Klamm, Null]);
         assert_eq!(servers("txn --beside a --all"), [Kafka, Klamm, Beside]);
-        assert_eq!(servers("acls --beside a --kafka-rounds 1"), [Kafka, Klamm, Beside]);
+        assert_eq!(servers("txn --beside a --kafka-rounds 1"), [Kafka, Klamm, Beside]);
         assert_eq!(servers("streams --beside a"), [Klamm, Beside]);
         assert_eq!(servers("zookeeper --beside a --page"), [Kafka, Klamm, Beside]);
         assert!(read("client --beside a").is_err() && read("--beside").is_err());
@@ -421,7 +370,7 @@ mod tests {
 
     #[test]
     fn two_choices_no_round_and_unknown_words_are_refused() {
-        for line in ["--build --recovery", "--rounds 0", "--rounds", "fast"] {
+        for line in ["--scale --recovery", "--rounds 0", "--rounds", "fast"] {
             assert!(read(line).is_err(), "{line}");
         }
     }

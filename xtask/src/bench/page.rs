@@ -5,7 +5,6 @@
 //!
 //! Invariant: the output depends only on the results and the pages, so a test can compare it.
 
-mod build_times;
 mod headline;
 mod published;
 pub(super) mod rows;
@@ -21,7 +20,6 @@ use self::published::{CLIENT, PUBLISHED, Table};
 use self::rows::{Row, TABLES};
 use super::STEAL;
 use super::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
-use super::growth::report;
 use super::results::{NO_COMMIT, Results};
 use super::servers::{Server, baseline};
 use super::statistics::Summary;
@@ -62,7 +60,6 @@ pub(super) fn text(results: &Results) -> Result<String> {
             writeln!(text, "## {scenario}\n\n{}\n{origin}\n", table(results, scenario, rows))?;
         }
     }
-    text.extend(report::steepness(results)?.map(|table| table + "\n"));
     Ok(text + &targets(results)?)
 }
 
@@ -94,13 +91,11 @@ fn fill(page: &str, results: &Results) -> Result<String> {
 
 fn block(name: &str, results: &Results) -> Result<String> {
     match name {
-        "build-times" => build_times::table(results),
         "client" => Ok(libraries(results)),
         "machine" => Ok(machine(results)),
-        "readme" => {
-            Ok(format!("{}\n{}", headline::table(results)?, build_times::sentence(results)?))
-        }
-        "targets" => targets(results),
+        "readme" => headline::table(results),
+        "limit" => Ok(limit(results)),
+        "targets" => target_table(results, true),
         _ => {
             let found = PUBLISHED.iter().find(|table| table.name == name);
             Ok(medians(results, found.with_context(|| format!("there is no table `{name}`"))?))
@@ -132,6 +127,22 @@ fn medians(results: &Results, table: &Table) -> String {
             let theirs = median(summary(Server::Kafka).filter(|_| has_peer), decimals);
             let ours = median(summary(Server::Klamm), decimals);
             text.push_str(&line([first.take().unwrap_or_default(), title, &theirs, &ours]));
+        }
+    }
+    text
+}
+
+/// The manual's table of Klamm beside the null server, which shows the limit of the machine.
+fn limit(results: &Results) -> String {
+    let line = |cells: [&str; 3]| shown(cells, [true; 3]);
+    let mut text = line(["one node", "Klamm", "null server"]) + &line(["---"; 3]);
+    for scenario in ["produce", "consume"] {
+        for (measure, title, decimals) in
+            [("cpu_s_per_gb", "CPU per GB, s", 2), ("mb_per_s", "MB/s", 0)]
+        {
+            let [ours, null] = [Server::Klamm, Server::Null]
+                .map(|server| median(results.summary(scenario, server.name(), measure), decimals));
+            text.push_str(&line([&format!("{scenario}: {title}"), &ours, &null]));
         }
     }
     text
@@ -169,10 +180,17 @@ fn shown<const N: usize>(cells: [&str; N], are_shown: [bool; N]) -> String {
 
 /// The targets for which there are results.
 pub(super) fn targets(results: &Results) -> Result<String> {
+    target_table(results, false)
+}
+
+fn target_table(results: &Results, lists_all: bool) -> Result<String> {
     let mut text = String::from("| target | status |\n|---|---|\n");
     for (title, is_met) in TARGETS {
-        if let Some(is_met) = is_met(results) {
-            writeln!(text, "| {title} | {} |", if is_met { "met" } else { "**missed**" })?;
+        match is_met(results) {
+            Some(true) => writeln!(text, "| {title} | met |")?,
+            Some(false) => writeln!(text, "| {title} | **missed** |")?,
+            None if lists_all => writeln!(text, "| {title} | not measured |")?,
+            None => {}
         }
     }
     Ok(text)

@@ -54,18 +54,6 @@ pub(super) const CONSOLE: Script = Script {
     name: "console",
     scenarios: &[
         (
-            "small",
-            &[
-                "start_ms",
-                "paint_ms",
-                "overview_ms",
-                "list_ms",
-                "leader_ms",
-                "resident_mib",
-                "cpu_percent",
-            ],
-        ),
-        (
             "large",
             &["paint_ms", "overview_ms", "list_ms", "leader_ms", "resident_mib", "cpu_percent"],
         ),
@@ -75,15 +63,7 @@ pub(super) const CONSOLE: Script = Script {
 
 pub(super) const GROUPS: Script = Script {
     name: "groups",
-    scenarios: &[
-        ("batches", &["cpu_us", "per_s"]),
-        ("single", &["cpu_us", "per_s"]),
-        ("latency", &["p50_ms", "p99_ms"]),
-        ("backlog", &["per_s", "ideal_percent"]),
-        ("failover", &["max_ms"]),
-        ("idle", &["cpu_percent", "kib"]),
-        ("streams", &["cpu_ms", "settle_s"]),
-    ],
+    scenarios: &[("batches", &["cpu_us", "per_s"]), ("latency", &["p50_ms", "p99_ms"])],
 };
 
 pub(super) const SCHEMAS: Script = Script {
@@ -92,36 +72,30 @@ pub(super) const SCHEMAS: Script = Script {
         ("reads", &["cpu_us"]),
         ("large", &["start_s", "writable_s", "resident_mib", "register_ms"]),
         ("serde", &["write_ns", "read_ns"]),
-        ("cdc", &["cpu_us", "per_s"]),
-        ("checks", &["cpu_us", "other_cpu_us"]),
     ],
 };
 
 const TIERED: Script = Script {
     name: "tiered",
-    scenarios: &[
-        ("directory", &["upload_cpu_s_per_gb", "read_cpu_s_per_gb", "read_mb_per_s", "peak_mib"]),
-        ("s3", &["mb_per_s", "requests_per_gib"]),
-        ("restart", &["first_s", "all_s", "resident_mib"]),
-    ],
+    scenarios: &[(
+        "directory",
+        &["upload_cpu_s_per_gb", "read_cpu_s_per_gb", "read_mb_per_s", "peak_mib"],
+    )],
 };
 
 const TIERED_WITHOUT_BASELINE: Script = Script {
     name: "tiered",
-    scenarios: &[
-        (
-            "live",
-            &[
-                "p99_ms",
-                "uploads_ratio",
-                "uploads_percent",
-                "readers_ratio",
-                "readers_percent",
-                "scrubbing_ratio",
-            ],
-        ),
-        ("idle", &["requests", "listings"]),
-    ],
+    scenarios: &[(
+        "live",
+        &[
+            "p99_ms",
+            "uploads_ratio",
+            "uploads_percent",
+            "readers_ratio",
+            "readers_percent",
+            "scrubbing_ratio",
+        ],
+    )],
 };
 
 pub(super) const ZOOKEEPER: Script = Script {
@@ -129,7 +103,6 @@ pub(super) const ZOOKEEPER: Script = Script {
     scenarios: &[
         ("read", &["cpu_us", "per_s", "pipelined_cpu_us", "pipelined_per_s"]),
         ("write", &["cpu_us", "per_s", "pipelined_cpu_us", "pipelined_per_s"]),
-        ("tree", &["ready_cpu_s", "resident_mib", "per_s", "p99_ms", "snapshot_p99_ms"]),
         ("failover", &["median_ms", "max_ms"]),
     ],
 };

@@ -8,7 +8,7 @@ use std::process::Command;
 use anyhow::{Context, Result};
 
 use super::node::{Node, Server};
-use super::{check_example, program, scratch};
+use super::{program, scratch};
 use crate::workspace;
 
 const FOLDER: &str = "tests/compat/examples";
@@ -38,11 +38,6 @@ pub(super) fn audit_bank(root: &Path) -> Result<()> {
 pub(super) fn run_jobs(root: &Path) -> Result<()> {
     check(root, Server::Klamm, "jobs", &[])?;
     check(root, Server::Kafka, "jobs", &[])
-}
-
-/// Runs instances of the word count, also in one group with Java: `tests/compat/wordcount`.
-pub(super) fn count_words(root: &Path) -> Result<()> {
-    check_example(root, "wordcount", "wordcount", &[])
 }
 
 /// Checks an example in these variants, or in all if there is none.

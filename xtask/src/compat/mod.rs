@@ -1,27 +1,23 @@
 //! Comparisons with Apache Kafka itself, which a plain `cargo test` cannot make because they need
-//! Java, Python, Go and the network. A scenario is a row of [`SCENARIOS`] and passes or fails as a
-//! whole.
+//! Java, Python, Go and the network. A scenario is a row of `.ci/checks.txt`, with either a
+//! [`script`] or a function in [`SCENARIOS`].
 
 mod clients;
 mod compaction;
-mod connect;
 mod directories;
 mod dump_log;
 mod elections;
 mod examples;
-mod frameworks;
 mod golden;
 mod node;
-mod packaging;
 mod program;
 mod random_topologies;
-mod security;
+pub(crate) mod script;
 mod sweep;
 mod tools_kafka;
 mod tools_klamm;
 mod tour;
 mod transactions;
-mod zookeeper;
 
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -30,9 +26,12 @@ use anyhow::{Context, Result, ensure};
 
 use crate::bench::record_counts;
 use crate::launcher::RUN_KAFKA;
+use crate::rotation;
+use crate::rotation::table::{self, Check, Schedule};
 use crate::stages::{self, Stage};
-use crate::{dist, latest_release, rotation, workspace};
+use crate::{dist, latest_release, workspace};
 
+/// The scenarios that are more than a script.
 const SCENARIOS: &[Stage] = &[
     Stage { name: "golden", work: golden::compare },
     Stage { name: "kafka", work: check_kafka },
@@ -49,65 +48,15 @@ const SCENARIOS: &[Stage] = &[
     Stage { name: "tools-kafka", work: tools_kafka::compare },
     Stage { name: "tools-klamm", work: tools_klamm::compare },
     Stage { name: "tour", work: tour::take },
-    Stage { name: "guides", work: |root| run_python(root, "guides", &[]) },
-    Stage { name: "snippets", work: |root| check_example(root, "snippets", "orders", &[]) },
     Stage { name: "example-shop", work: examples::visit_shop },
     Stage { name: "example-logs", work: examples::rotate_logs },
     Stage { name: "clients", work: clients::compare },
     Stage { name: "transactions", work: transactions::copy },
-    Stage { name: "shares", work: |root| run_python(root, "shares", &["klamm", "klamm"]) },
-    Stage {
-        name: "share-clients",
-        work: |root| {
-            workspace::run(python_check(root, "share-clients")?.env("KAFKA_VERSION", "4.4.0"))
-        },
-    },
-    Stage { name: "tiering", work: |root| run_python(root, "tiering", &["disk", "300"]) },
-    Stage { name: "tiering-stores", work: |root| run_python(root, "tiering", &["stores", "all"]) },
-    Stage { name: "schema-clients", work: |root| check_schemas(root, "clients", "klamm") },
-    Stage { name: "schema-formats", work: |root| check_schemas(root, "formats", "1000") },
-    Stage { name: "schema-instances", work: |root| check_schemas(root, "instances", "4") },
-    Stage {
-        name: "schema-records",
-        work: |root| {
-            let program = workspace::built_example(root, "revenue")?;
-            workspace::run(python_check(root, "schemas")?.arg("records").arg(program))
-        },
-    },
-    Stage { name: "recovery", work: |root| run_python(root, "recovery", &[]) },
-    Stage { name: "connect", work: frameworks::connect },
-    Stage { name: "streams", work: frameworks::streams },
     Stage { name: "streams-random", work: random_topologies::compare },
-    Stage { name: "wordcount", work: examples::count_words },
-    Stage { name: "streams-migration", work: frameworks::streams_migration },
-    Stage { name: "streams-group", work: frameworks::streams_group },
-    Stage { name: "streams-bad-input", work: frameworks::streams_bad_input },
-    Stage { name: "sasl", work: security::sasl },
-    Stage { name: "kerberos", work: security::kerberos },
-    Stage { name: "tls", work: security::tls },
-    Stage { name: "acls", work: security::acls },
-    Stage { name: "securing", work: security::securing },
     Stage {
         name: "record-counts",
         work: |root| record_counts::compare(root, &program::built(root, "klamm")?),
     },
-    // The web console in a browser; see `tests/compat/console`.
-    Stage { name: "console", work: |root| run_python(root, "console", &[]) },
-    Stage {
-        name: "console-short",
-        work: |root| run_python(root, "console", &["overview", "shell"]),
-    },
-];
-
-const DEFAULT_GROUPS: [&[Stage]; 4] =
-    [SCENARIOS, connect::SCENARIOS, zookeeper::SCENARIOS, packaging::SCENARIOS];
-
-/// The release that some scenarios run besides that of `tests/compat/kafka`.
-const NEXT_KAFKA: &str = "4.4.0";
-
-/// Scenarios that only `--full` runs: those that take long, and what only a new release of Kafka
-/// can change.
-const LONG_SCENARIOS: &[Stage] = &[
     Stage {
         name: "metadata-shell",
         work: |root| run_check(root, "metadata-shell", &["klamm", "compat-quorum"]),
@@ -125,72 +74,35 @@ const LONG_SCENARIOS: &[Stage] = &[
     Stage { name: "clients-secured", work: |root| clients::compare_secured(root, &[]) },
     Stage { name: "transactions-long", work: transactions::copy_with_all },
     Stage { name: "transactions-kafka", work: transactions::copy_on_kafka },
-    Stage {
-        name: "shares-kafka",
-        work: |root| run_python(root, "shares", &["kafka", "klamm", "kafka"]),
-    },
-    Stage { name: "schema-clients-kafka", work: |root| check_schemas(root, "clients", "kafka") },
-    Stage {
-        name: "schema-formats-long",
-        work: |root| run_python(root, "schemas", &["formats", "10000", "fresh"]),
-    },
-    Stage { name: "schema-public", work: |root| run_python(root, "schemas", &["public"]) },
-    Stage { name: "schema-instances-long", work: |root| check_schemas(root, "instances", "16") },
-    Stage { name: "streams-group-kafka", work: frameworks::streams_group_on_kafka },
     Stage { name: "example-shops", work: examples::visit_shops },
     Stage { name: "example-bank", work: examples::audit_bank },
     Stage { name: "example-jobs", work: examples::run_jobs },
-    Stage { name: "connect-long", work: frameworks::connect_long },
-    Stage { name: "streams-long", work: frameworks::streams_long },
     Stage { name: "streams-random-long", work: random_topologies::compare_long },
-    Stage { name: "streams-smoke", work: frameworks::streams_smoke },
-    Stage { name: "streams-kills", work: frameworks::streams_kills },
-    Stage { name: "mirror", work: frameworks::mirror },
-    Stage { name: "members", work: frameworks::members },
-    Stage { name: "copier", work: frameworks::copier },
-    Stage { name: "balancing", work: |root| run_python(root, "balancing", &["klamm"]) },
-    Stage {
-        name: "balancing-automatic",
-        work: |root| run_python(root, "balancing", &["automatic"]),
-    },
-    Stage { name: "balancing-kafka", work: |root| run_python(root, "balancing", &["kafka"]) },
-    Stage { name: "departures", work: frameworks::departures },
-    Stage { name: "recovery-long", work: |root| run_python(root, "recovery", &["long"]) },
-    Stage { name: "sasl-long", work: security::sasl_long },
-    Stage { name: "tls-mixed", work: security::tls_mixed },
-    Stage { name: "acls-long", work: security::acls_long },
-    Stage { name: "connect-acls", work: |root| frameworks::least_privilege(root, "connect") },
-    Stage { name: "streams-acls", work: |root| frameworks::least_privilege(root, "streams") },
-    Stage { name: "securing-long", work: security::securing_long },
-    Stage { name: "takeover", work: security::takeover },
-    Stage { name: "tiering-long", work: |root| run_python(root, "tiering", &["disk", "10000"]) },
-    Stage { name: "tiering-takeover", work: |root| run_python(root, "tiering", &["takeover"]) },
-    Stage { name: "console-long", work: |root| run_python(root, "console", &["long"]) },
-    Stage { name: "console-kafka", work: |root| run_python(root, "console", &["kafka"]) },
     Stage { name: "upgrade", work: check_upgrade },
     Stage { name: "release-binary", work: check_release_binary },
+    Stage {
+        name: "connect-plugins",
+        work: |root| run_checker(root, "connect-plugins", "plugin_checker", &["--count", "40000"]),
+    },
+    Stage { name: "debian", work: check_debian },
 ];
 
-/// Runs the scenarios of these names, or all if there is none; `--full` adds those that take long.
-/// After `clients` and `clients-secured` come names of clients; `clients-kafka` runs them against
-/// Apache Kafka. `--program PATH` before them names another build of Klamm.
-pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
-    run_with(root, arguments, run_recorded)
-}
+/// The release that some scenarios run besides that of `tests/compat/kafka`.
+const NEXT_KAFKA: &str = "4.4.0";
 
-fn run_with(
-    root: &Path,
-    arguments: &[String],
-    run_scenarios: fn(&Path, &[Stage]) -> Result<()>,
-) -> Result<()> {
-    match arguments {
+/// Runs the scenarios of these names. Without a name it runs those of `[always]`, and with `--full`
+/// all. After `clients` and `clients-secured` come names of clients; `clients-kafka` runs them
+/// against Apache Kafka. `--program PATH` before them names another build of Klamm.
+pub(crate) fn run(root: &Path, arguments: &[String]) -> Result<()> {
+    let (arguments, is_recorded) = match arguments {
         [option, path, rest @ ..] if option == "--program" => {
             program::choose(path)?;
-            // A pass of another build says nothing about this tree, so it is not recorded.
-            run_with(root, rest, stages::run)
+            // A pass of another build says nothing about this tree.
+            (rest, false)
         }
-        [] => run_scenarios(root, &DEFAULT_GROUPS.concat()),
-        [full] if full == "--full" => run_scenarios(root, &Vec::from_iter(all().copied())),
+        _ => (arguments, true),
+    };
+    match arguments {
         [name, clients @ ..] if name == "clients" && !clients.is_empty() => {
             clients::compare_named(root, clients)
         }
@@ -201,18 +113,46 @@ fn run_with(
         [name, record] if name == "record-counts" && record == "--record" => {
             record_counts::record(root, &program::built(root, "klamm")?)
         }
-        names => {
-            let chosen: Result<Vec<Stage>> = names.iter().map(|name| scenario(name)).collect();
-            run_scenarios(root, &chosen?)
-        }
+        names => run_named(root, names, is_recorded),
     }
 }
 
 /// Records the pass of each scenario for the rotation, even if a later scenario fails.
-fn run_recorded(root: &Path, scenarios: &[Stage]) -> Result<()> {
-    stages::run_named(scenarios.iter().map(|&Stage { name, work }| {
-        (name, move || rotation::recorded(&format!("compat {name}"), || work(root)))
+fn run_named(root: &Path, names: &[String], is_recorded: bool) -> Result<()> {
+    let text = table::read(root)?;
+    let checks = table::parse(&text)?;
+    stages::run_named(select(&checks, names)?.into_iter().map(|(name, check)| {
+        let work = move || match SCENARIOS.iter().find(|scenario| scenario.name == name) {
+            Some(scenario) => (scenario.work)(root),
+            None => script::run(root, check.script),
+        };
+        (name, move || if is_recorded { rotation::recorded(check.command, work) } else { work() })
     }))
+}
+
+/// The names and the rows of the scenarios that the arguments select.
+fn select<'a>(checks: &'a [Check<'a>], names: &[String]) -> Result<Vec<(&'a str, &'a Check<'a>)>> {
+    let all =
+        checks.iter().filter_map(|check| Some((check.command.strip_prefix("compat ")?, check)));
+    // A row with further arguments repeats a part of another row.
+    let all = Vec::from_iter(all.filter(|(name, _)| !name.contains(' ')));
+    let find = |name: &String| {
+        all.iter().copied().find(|(known, _)| known == name).with_context(|| {
+            let known = Vec::from_iter(all.iter().map(|(known, _)| *known)).join(", ");
+            format!("find scenario: `{name}` is not one of {known}")
+        })
+    };
+    match names {
+        [] => Ok(all.iter().copied().filter(|(_, row)| row.schedule == Schedule::Always).collect()),
+        [full] if full == "--full" => Ok(all.clone()),
+        _ => names.iter().map(find).collect(),
+    }
+}
+
+fn check_debian(root: &Path) -> Result<()> {
+    let program = program::built(root, "klamm")?.display().to_string();
+    dist::run(root, &["debian".to_owned(), "--program".to_owned(), program])?;
+    workspace::run(python_check(root, "debian")?.arg(root.join("target/dist")))
 }
 
 /// Apache Kafka itself runs here, which every comparison with a live broker builds on.
@@ -262,21 +202,6 @@ fn check(root: &Path, name: &str, programs: &[&str]) -> Result<Command> {
     Ok(check)
 }
 
-/// Runs `tests/compat/NAME/main.py` with further arguments.
-fn run_python(root: &Path, name: &str, arguments: &[&str]) -> Result<()> {
-    workspace::run(python_check(root, name)?.args(arguments))
-}
-
-fn check_schemas(root: &Path, check: &str, argument: &str) -> Result<()> {
-    run_python(root, "schemas", &[check, argument])
-}
-
-/// Runs `tests/compat/NAME/main.py` with an example program of the workspace.
-fn check_example(root: &Path, name: &str, example: &str, arguments: &[&str]) -> Result<()> {
-    let program = workspace::built_example(root, example)?;
-    workspace::run(python_check(root, name)?.arg(program).args(arguments))
-}
-
 /// Runs `tests/compat/NAME/main.py` without a node, on an example program that checks its cases.
 fn run_checker(root: &Path, name: &str, example: &str, options: &[&str]) -> Result<()> {
     let checker = workspace::built_example(root, example)?;
@@ -307,24 +232,8 @@ fn scratch(root: &Path, name: &str) -> Result<PathBuf> {
     workspace::empty_folder(root, &format!("compat/{name}"))
 }
 
-fn scenario(name: &str) -> Result<Stage> {
-    let found = all().find(|scenario| scenario.name == name).copied();
-    let known = || Vec::from_iter(names()).join(", ");
-    found.with_context(|| format!("find scenario: `{name}` is not one of {}", known()))
-}
-
 pub(crate) fn names() -> impl Iterator<Item = &'static str> {
-    all().map(|scenario| scenario.name)
-}
-
-fn all() -> impl Iterator<Item = &'static Stage> {
-    let long = [
-        LONG_SCENARIOS,
-        connect::LONG_SCENARIOS,
-        zookeeper::LONG_SCENARIOS,
-        packaging::LONG_SCENARIOS,
-    ];
-    DEFAULT_GROUPS.into_iter().chain(long).flatten()
+    SCENARIOS.iter().map(|scenario| scenario.name)
 }
 
 #[cfg(test)]
@@ -333,8 +242,9 @@ mod tests {
 
     #[test]
     fn an_unknown_scenario_is_an_error_that_names_the_known_ones() {
-        let error = run(Path::new("."), &["nonsense".to_owned()]).unwrap_err().to_string();
+        let error =
+            run(&workspace::root().unwrap(), &["nonsense".to_owned()]).unwrap_err().to_string();
         let known = error.strip_prefix("find scenario: `nonsense` is not one of ").unwrap();
-        assert!(known.starts_with("golden, kafka, ") && known.contains(", acls-long"), "{error}");
+        assert!(known.contains(", golden, ") && known.contains(", acls-long"), "{error}");
     }
 }

@@ -6,7 +6,6 @@
 pub(crate) mod configuration;
 mod program;
 
-use std::fmt::Write as _;
 use std::fs::File;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -102,32 +101,6 @@ impl Running {
         let log_dirs = log_dirs.collect::<Vec<_>>().join(",");
         let properties = configuration::single(&log_dirs, port, controller) + further;
         Self::start_standalone(program, folder, port, &properties, &[])
-    }
-
-    /// Formats and starts it with `further` properties and an additional listener for each of
-    /// the security `protocols`, and returns the addresses of those listeners.
-    ///
-    /// # Errors
-    /// When it is not ready in time.
-    pub(crate) fn start_with_listeners<const N: usize>(
-        program: &Program,
-        folder: &Path,
-        protocols: [&str; N],
-        further: &str,
-    ) -> Result<(Self, [SocketAddr; N])> {
-        let (port, controller) = workspace::free_ports()?;
-        let mut addresses = [SocketAddr::from((Ipv4Addr::LOCALHOST, 0)); N];
-        let mut listeners = String::from("\nlisteners=");
-        let mut map = String::from("PLAINTEXT:PLAINTEXT,CONTROLLER:PLAINTEXT");
-        for (protocol, address) in protocols.iter().zip(&mut addresses) {
-            address.set_port(workspace::free_ports()?.0);
-            write!(listeners, "{protocol}://{address},")?;
-            write!(map, ",{protocol}:{protocol}")?;
-        }
-        let properties = configuration::single(&configuration::log_dirs(folder), port, controller)
-            .replace("\nlisteners=", &listeners)
-            + &format!("listener.security.protocol.map={map}\n{further}");
-        Ok((Self::start_standalone(program, folder, port, &properties, &[])?, addresses))
     }
 
     /// Formats and starts the only voter of a cluster. `credentials` has the values of the storage

@@ -45,7 +45,8 @@ pub(super) fn oldest_first<'a>(
     commit: &str,
 ) -> Vec<&'a Check<'a>> {
     let seed = commit.get(..16).and_then(|digits| u64::from_str_radix(digits, 16).ok());
-    let mut ordered = Vec::from_iter(checks);
+    let mut ordered =
+        Vec::from_iter(checks.iter().filter(|check| check.schedule != Schedule::OnRequest));
     fastrand::Rng::with_seed(seed.unwrap_or_default()).shuffle(&mut ordered);
     ordered.sort_by_key(|check| passes.last_time(check));
     ordered

@@ -13,6 +13,7 @@ pub(crate) enum Schedule {
     Always,
     Rotation,
     Soak,
+    OnRequest,
 }
 
 #[derive(Debug, PartialEq, Eq)]
@@ -28,6 +29,8 @@ pub(crate) struct Check<'a> {
     pub(crate) superset: Option<String>,
     /// Arguments of `.ci/install`.
     pub(crate) needs: Vec<&'a str>,
+    /// The runs of a Python scenario, or an empty string for any other check.
+    pub(crate) script: &'a str,
     /// A change below one of these folders selects the check.
     pub(crate) folders: Vec<&'a str>,
 }
@@ -71,7 +74,8 @@ fn parse_heading(heading: &str) -> Result<Schedule> {
         "always" => Ok(Schedule::Always),
         "rotation" => Ok(Schedule::Rotation),
         "soak" => Ok(Schedule::Soak),
-        _ => bail!("a heading is always, rotation or soak"),
+        "on request" => Ok(Schedule::OnRequest),
+        _ => bail!("a heading is always, rotation, soak or on request"),
     }
 }
 
@@ -90,6 +94,7 @@ fn parse_row(schedule: Option<Schedule>, line: &str) -> Result<Check<'_>> {
         is_alone: marks.contains(&"alone"),
         superset: marks.contains(&"subset").then(|| format!("{command}-long")),
         needs: next().split_whitespace().collect(),
+        script: next(),
         folders: next().split_whitespace().collect(),
     })
 }
@@ -100,7 +105,8 @@ mod tests {
 
     #[test]
     fn rows_belong_to_the_heading_above_them() {
-        let text = "# a\n[rotation]\ncompat a | 5 | alone subset | b c | d\n\n[soak]\nchaos | 9\n";
+        let text =
+            "# a\n[rotation]\ncompat a | 5 | alone subset | b c | a 1 | d\n\n[soak]\nchaos | 9\n";
         let checks = parse(text).unwrap();
         let first = Check {
             schedule: Schedule::Rotation,
@@ -109,6 +115,7 @@ mod tests {
             is_alone: true,
             superset: Some("compat a-long".to_owned()),
             needs: vec!["b", "c"],
+            script: "a 1",
             folders: vec!["d"],
         };
         assert_eq!(checks[0], first);

@@ -16,8 +16,17 @@ struct Part {
 
 /// A page belongs to the first part that matches its path.
 const PARTS: &[Part] = &[
-    // The reference grows with the product.
-    Part { name: "the reference", paths: &["docs/reference/"], words_max: usize::MAX },
+    Part {
+        name: "the generated pages",
+        paths: &[
+            "docs/reference/commands.md",
+            "docs/reference/configuration.md",
+            "docs/reference/health-findings.md",
+            "docs/reference/metrics.md",
+        ],
+        words_max: usize::MAX,
+    },
+    Part { name: "the pages of the reference", paths: &["docs/reference/"], words_max: 45_000 },
     Part {
         name: "the introductory pages",
         paths: &["docs/concepts/", "docs/applications.md", "docs/testing.md"],
@@ -70,7 +79,8 @@ mod tests {
             page("docs/performance/b.md", 1_000),
             page("docs/performance/results.tsv", 1),
             page("docs/operate/a.md", 60_000),
-            page("docs/reference/a.md", 1),
+            page("docs/reference/a.md", 45_000),
+            page("docs/reference/commands.md", 1),
         ];
         assert_eq!(too_many_words(&files), []);
         files.push(page("docs/performance/c.md", 1));

@@ -6,31 +6,29 @@ use std::path::Path;
 use super::Finding;
 use super::files::TrackedFile;
 use crate::compat;
+use crate::compat::script::{self, Run};
 use crate::rotation::plan::ROTATION_SECONDS_MAX;
 use crate::rotation::table::{self, Check, Schedule};
 
 pub(super) fn not_scheduled(files: &[TrackedFile]) -> Vec<Finding> {
     let table = files.iter().find(|file| file.path == table::PATH);
     let messages = match table::parse(table.map_or("", TrackedFile::text)) {
-        Ok(checks) => violations(&checks, &commands(files), files),
+        Ok(checks) => violations(&checks, &commands(), files),
         Err(error) => vec![format!("{error:#}")],
     };
     messages.into_iter().map(|message| Finding::in_file(table::PATH, message)).collect()
 }
 
 /// The start of each command that needs a row.
-fn commands(files: &[TrackedFile]) -> Vec<String> {
-    let fuzz_targets = files
-        .iter()
-        .filter_map(|file| file.path.strip_prefix("fuzz/fuzz_targets/")?.strip_suffix(".rs"));
-    let mut commands = Vec::from(["chaos", "docs --site", "mutants", "replay"].map(str::to_owned));
+fn commands() -> Vec<String> {
+    let mut commands =
+        Vec::from(["chaos", "docs --site", "fuzz all", "mutants", "replay"].map(str::to_owned));
     commands.extend(
         ["cut", "disks", "network", "secure", "tier"].map(|mode| format!("chaos --{mode}")),
     );
-    let stages = ["library-API", "macOS-target", "node-alone", "portable-side"];
+    let stages = ["binary-size", "macOS-target", "node-alone", "portable-side"];
     commands.extend(stages.map(|stage| format!("ci --only {stage}")));
     commands.extend(compat::names().map(|name| format!("compat {name}")));
-    commands.extend(fuzz_targets.map(|target| format!("fuzz {target}")));
     commands
 }
 
@@ -46,7 +44,11 @@ fn violations(checks: &[Check<'_>], commands: &[String], files: &[TrackedFile]) 
         }
     }
     for check in checks {
-        if !commands.iter().any(|command| runs(check, command)) {
+        let has_main = |run: &Run<'_>| {
+            files.iter().any(|file| file.path == format!("tests/compat/{}/main.py", run.folder))
+        };
+        let is_script = script::parse(check.script).is_ok_and(|runs| runs.iter().all(has_main));
+        if is_script == commands.iter().any(|command| runs(check, command)) {
             messages.push(format!("`{}` is not a check", check.command));
         }
         for folder in &check.folders {

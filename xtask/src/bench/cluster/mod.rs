@@ -4,14 +4,11 @@
 //! - Each workload has servers of its own, so its figures do not depend on the selection.
 //! - Figures are those of the brokers together; the controller is not counted.
 
-mod flush;
-mod highest_rate;
 mod neighbors;
 mod nodes;
 mod rates;
 mod throughput;
 
-use std::path::PathBuf;
 use std::time::Instant;
 
 use anyhow::{Context, Result, ensure};
@@ -32,22 +29,15 @@ const CLUSTER: &[Workload] = &[
     ("cluster-produce", &[], throughput::produce),
     ("cluster-latency", &[], |bench, server| rates::steady(bench, server, 1000)),
     ("cluster-catch-up", &[Null], throughput::catch_up),
-    ("secured-lz4", &[], |bench, server| throughput::secured(bench, server, "lz4")),
-    ("secured-zstd", &[], |bench, server| throughput::secured(bench, server, "zstd")),
-    ("flush", &[Null], flush::measure),
-    ("many-producers", &[], throughput::many_producers),
-    ("many-consumers", &[], rates::many_consumers),
+    ("secured-lz4", &[], throughput::secured),
 ];
 
 const RATES: &[Workload] = &[
     ("idle-partitions", &[Kafka, Null], rates::idle_partitions),
-    ("spread", &[Null], rates::spread),
     ("record-cost", &[], |bench, server| rates::steady(bench, server, load::RATE)),
-    ("after-burst", &[], rates::after_burst),
     // The null server has no retention.
     ("sustained", &[Null], rates::sustained),
     ("small-records", &[], throughput::small_records),
-    ("highest-rate", &[], highest_rate::measure),
 ];
 
 const NEIGHBORS: &[Workload] = &[
@@ -100,7 +90,6 @@ struct Visit<'a> {
     cluster: Cluster<'a>,
     load: Load<'a>,
     meter: Meter<'a>,
-    folder: PathBuf,
     seconds: u64,
 }
 
@@ -113,7 +102,7 @@ impl<'a> Visit<'a> {
         load.create(TOPIC, setup.partitions)?;
         load.produce_to_each(TOPIC, setup.partitions)?;
         let meter = Meter::new(bench, &program, &cluster.broker_ids());
-        Ok(Self { cluster, load, meter, folder, seconds: bench.size.latency_seconds })
+        Ok(Self { cluster, load, meter, seconds: bench.size.latency_seconds })
     }
 
     /// Produces at the maximum rate, with further options of the client.
@@ -133,9 +122,9 @@ mod tests {
 
     #[test]
     fn only_selects_from_both_commands_and_rejects_any_unknown_name() {
-        let both = selected(&Chosen::Cluster, Some("record-cost,flush")).unwrap();
-        assert_eq!(Vec::from_iter(both.iter().map(|it| it.0)), ["flush", "record-cost"]);
+        let both = selected(&Chosen::Cluster, Some("record-cost,secured-lz4")).unwrap();
+        assert_eq!(Vec::from_iter(both.iter().map(|it| it.0)), ["secured-lz4", "record-cost"]);
         assert_eq!(selected(&Chosen::Rates, None).unwrap().len(), RATES.len());
-        assert!(selected(&Chosen::Rates, Some("flush,fast")).is_err());
+        assert!(selected(&Chosen::Rates, Some("sustained,fast")).is_err());
     }
 }

@@ -1,10 +1,8 @@
-//! Replication at the maximum rate: large batches, compressed batches over TLS, single records of
-//! many producers, and a broker that catches up. Sizes are those of the uncompressed values.
+//! Replication at the maximum rate: large batches, compressed batches over TLS, and a broker
+//! that catches up. Sizes are those of the uncompressed values.
 //!
 //! - Plain and secured transfers have 1,000,000 records of 1 KiB, and `small-records` has 5,000,000
 //!   of 100 bytes. In secured transfers, clients and replication use TLS 1.3 and SCRAM-SHA-256.
-//! - `many-producers` runs 1,000 producers for 15 s. The CPU time includes opening their
-//!   connections.
 //! - In the catch-up, the broker has missed 5,000,000 records. Its rate counts from its first
 //!   response until it is in sync.
 
@@ -20,7 +18,6 @@ use crate::bench::{Bench, Figure, figure, probe};
 use crate::launcher::BROKERS;
 
 const MEGABYTE: f64 = 1e6;
-const MICROSECONDS: f64 = 1e6;
 /// Records per second beside a catch-up.
 const RATE: u32 = 1000;
 
@@ -33,32 +30,13 @@ pub(super) fn small_records(bench: &Bench, server: Server) -> Result<Vec<Figure>
 }
 
 /// Produces and then consumes JSON in batches of this codec, with TLS and SCRAM.
-pub(super) fn secured(bench: &Bench, server: Server, codec: &str) -> Result<Vec<Figure>> {
+pub(super) fn secured(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
     let visit = Visit::start(bench, server, &Setup { is_secured: true, ..Setup::PLAIN })?;
-    let mut figures = visit.produce(bench.size.records, &["--json", "--compression", codec])?;
+    let mut figures = visit.produce(bench.size.records, &["--json", "--compression", "lz4"])?;
     let (transfer, used) = visit.meter.warm(|| visit.load.consume(TOPIC, bench.size.records))?;
     let consumed = traffic::transfer_figures(&transfer, &used);
     figures.push(("read_s_per_gb", figure(&consumed, "cpu_s_per_gb")?));
     Ok(figures)
-}
-
-pub(super) fn many_producers(bench: &Bench, server: Server) -> Result<Vec<Figure>> {
-    let visit = Visit::start(bench, server, &Setup::PLAIN)?;
-    let (size, partitions) = (bench.size, Vec::from_iter(0..PARTITIONS));
-    let work = || visit.load.producers(TOPIC, size.producers, size.latency_seconds, &partitions);
-    visit.meter.unstalled(
-        || probe::watch(work),
-        |(acknowledged, stalls), used| {
-            let mut figures = vec![
-                ("per_s", acknowledged.records / acknowledged.seconds),
-                ("cpu_us", used.cpu_seconds * MICROSECONDS / acknowledged.records),
-                ("ack_p99_ms", acknowledged.p99_ms),
-            ];
-            figures.extend(used.memory.figures());
-            figures.extend(stalls.iter().flat_map(|stalls| stalls.figures()));
-            figures
-        },
-    )
 }
 
 /// Stops a broker, produces, starts it again, and measures the latency of other records while it

@@ -10,8 +10,6 @@ mod nodes;
 mod waits;
 
 use std::fs;
-use std::hint;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::{Duration, Instant};
 
@@ -20,7 +18,7 @@ use anyhow::{Context, Result, ensure};
 use super::options::Size;
 use super::servers::Server;
 use super::traffic::PARTITIONS;
-use super::{Bench, Figure, process};
+use super::{Bench, Figure};
 use nodes::{NODES, Nodes};
 use waits::{MaxWait, Seen, Waits};
 
@@ -35,10 +33,6 @@ const HEALED_MAX: Duration = Duration::from_secs(120);
 const LOOK_AGAIN: Duration = Duration::from_millis(100);
 /// Of clients while a node is suspended.
 const TIMEOUT_MS: u32 = 1000;
-/// Busy threads for each processor.
-const BUSY_EACH: usize = 2;
-const PARTITIONS_PER_TOPIC: u32 = 100;
-const MILLISECONDS: f64 = 1000.0;
 
 /// Measures a new cluster, and tells `keep` the figures of each scenario.
 ///
@@ -70,13 +64,10 @@ struct Scenario {
 type Keep<'a> = &'a mut dyn FnMut(Vec<Figure>);
 
 const SCENARIOS: &[Scenario] = &[
-    Scenario { name: "idle", measure: |visit, keep| visit.idle(keep) },
     Scenario { name: "kill", measure: |visit, keep| visit.kill(keep) },
     Scenario { name: "restart", measure: |visit, keep| visit.restart(keep) },
     Scenario { name: "suspend", measure: |visit, keep| visit.suspend(false, keep) },
     Scenario { name: "suspend-active", measure: |visit, keep| visit.suspend(true, keep) },
-    Scenario { name: "busy", measure: |visit, keep| visit.busy(keep) },
-    Scenario { name: "partitions", measure: |visit, keep| visit.partitions(keep) },
 ];
 
 struct Visit<'a> {
@@ -86,17 +77,6 @@ struct Visit<'a> {
 }
 
 impl Visit<'_> {
-    /// Processor time and memory of nodes without clients.
-    fn idle(&self, keep: Keep) -> Result<()> {
-        // What a start has left to do.
-        thread::sleep(REST);
-        let time = Duration::from_secs(self.size.idle_seconds);
-        let (percent, used) = process::watch_idle(&self.nodes.ids(), time)?;
-        let [(_, anonymous), ..] = used.memory.figures();
-        keep(vec![("cpu_percent", percent), ("anonymous_mib", anonymous)]);
-        Ok(())
-    }
-
     /// Kills the node that is active controller, and leads partitions.
     fn kill(&mut self, keep: Keep) -> Result<()> {
         let mut clients = self.clients(MaxWait::Default)?;
@@ -136,50 +116,6 @@ impl Visit<'_> {
             keep(figures(&seen?));
         }
         self.wait_until_healed()
-    }
-
-    /// Elections and fenced brokers while threads without end use all processors.
-    fn busy(&self, keep: Keep) -> Result<()> {
-        let mut clients = self.clients(MaxWait::Default)?;
-        self.settle(&mut clients)?;
-        let (epoch, fencings) = (self.nodes.epoch()?, self.nodes.fencings()?);
-        let is_over = AtomicBool::new(false);
-        let processors = thread::available_parallelism().context("count the processors")?.get();
-        let seen = thread::scope(|scope| {
-            for _ in 0..processors * BUSY_EACH {
-                scope.spawn(|| {
-                    while !is_over.load(Ordering::Relaxed) {
-                        hint::spin_loop();
-                    }
-                });
-            }
-            thread::sleep(Duration::from_secs(self.size.busy_seconds));
-            let seen = clients.ask();
-            is_over.store(true, Ordering::Relaxed);
-            seen
-        });
-        let mut figures = figures(&seen?);
-        figures.push(("elections", f64::from(self.nodes.epoch()? - epoch)));
-        figures.push(("fencings", (self.nodes.fencings()? - fencings) as f64));
-        keep(figures);
-        Ok(())
-    }
-
-    /// From the death of the active controller until another one has created a topic.
-    fn partitions(&mut self, keep: Keep) -> Result<()> {
-        for topic in 0..self.size.partitions / PARTITIONS_PER_TOPIC {
-            self.create(&format!("many-{topic}"), PARTITIONS_PER_TOPIC)?;
-        }
-        self.wait_until_healed()?;
-        thread::sleep(REST);
-        let active = self.nodes.active()?;
-        self.nodes.kill(active)?;
-        let begin = Instant::now();
-        while let Err(error) = self.create("after", 1) {
-            ensure!(begin.elapsed() < HEALED_MAX, "create a topic: {error:#}");
-        }
-        keep(vec![("created_ms", begin.elapsed().as_secs_f64() * MILLISECONDS)]);
-        Ok(())
     }
 
     fn clients(&self, max_wait: MaxWait) -> Result<Waits> {

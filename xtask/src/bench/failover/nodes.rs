@@ -2,7 +2,6 @@
 //! Apache Kafka and Klamm.
 
 use std::path::{Path, PathBuf};
-use std::process::Command;
 use std::thread;
 
 use anyhow::{Context, Result};
@@ -12,8 +11,6 @@ use crate::launcher::{Program, Running, configuration};
 use crate::{tool, workspace};
 
 pub(super) const NODES: usize = 3;
-/// Record of a broker that is fenced, as `dump-log` shows it.
-const FENCING: &str = "\"fenced\":1";
 
 /// The processes, which are killed when this is dropped.
 pub(super) struct Nodes<'a> {
@@ -62,11 +59,6 @@ impl<'a> Nodes<'a> {
         addresses.collect::<Vec<_>>().join(",")
     }
 
-    /// Process ids of the nodes that run.
-    pub(super) fn ids(&self) -> Vec<u32> {
-        self.nodes.iter().filter_map(|node| node.running.as_ref()).map(Running::id).collect()
-    }
-
     /// Index of the node whose controller is active.
     ///
     /// # Errors
@@ -74,26 +66,6 @@ impl<'a> Nodes<'a> {
     pub(super) fn active(&self) -> Result<usize> {
         let id: usize = tool::quorum_status(self.klamm, &self.bootstrap(), "LeaderId:")?;
         id.checked_sub(1).context("find the active controller: there is none")
-    }
-
-    /// Epoch of the metadata quorum, which each election raises.
-    ///
-    /// # Errors
-    /// When there is none.
-    pub(super) fn epoch(&self) -> Result<u32> {
-        tool::quorum_status(self.klamm, &self.bootstrap(), "LeaderEpoch:")
-    }
-
-    /// The number of times that a broker was fenced, by the log of the metadata.
-    ///
-    /// # Errors
-    /// When a log cannot be read.
-    pub(super) fn fencings(&self) -> Result<usize> {
-        let log = self.nodes[0].folder.join("data/__cluster_metadata-0/00000000000000000000.log");
-        let mut dump = Command::new(self.klamm);
-        dump.args(["dump-log", "--cluster-metadata-decoder", "--files"]).arg(log);
-        let records = workspace::output(&mut dump)?;
-        Ok(String::from_utf8_lossy(&records).matches(FENCING).count())
     }
 
     /// Runs a command of `klamm` that takes the address of the cluster, and returns its output.

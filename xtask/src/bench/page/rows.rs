@@ -2,7 +2,6 @@
 //! [`super::published`] selects.
 
 use crate::bench::clients::{FRANZ_GO, KLAMM_CLIENT, RDKAFKA};
-use crate::bench::growth;
 
 /// Name of the measure in the results, title, and number of decimals.
 pub(in crate::bench) type Row = (&'static str, &'static str, usize);
@@ -50,34 +49,6 @@ const SECURED: &[Row] = &[
     ("mb_per_s", "produce: throughput, MB/s", 0),
     ("anonymous_mib", "produce: anonymous memory, MiB", 1),
     ("read_s_per_gb", "consume: server CPU, s per GB", 2),
-];
-
-const FLUSH: &[Row] = &[
-    ("per_s", "100 producers: records per second", 0),
-    ("p50_ms", "end to end, p50, ms", 2),
-    ("p99_ms", "end to end, p99, ms", 2),
-    ("unflushed_p99_ms", "end to end without `flush.messages`, p99, ms", 2),
-    ("fsync_p50_ms", "one fsync, p50, ms", 2),
-    ("fsync_p99_ms", "one fsync, p99, ms", 2),
-    STALL_MAX,
-    STALL_SHARE,
-];
-
-const HIGHEST_RATE: &[Row] = &[
-    ("per_s", "records per second", 0),
-    ("p99_ms", "end to end at that rate, p99, ms", 2),
-    ("cpu_us", "server CPU per record, µs", 0),
-    STALL_MAX,
-    STALL_SHARE,
-];
-
-const MANY_PRODUCERS: &[Row] = &[
-    ("per_s", "records per second", 0),
-    ("cpu_us", "server CPU per record, µs", 0),
-    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
-    ("anonymous_mib", "anonymous memory, MiB", 1),
-    STALL_MAX,
-    STALL_SHARE,
 ];
 
 const NEIGHBOR: &[Row] = &[
@@ -130,16 +101,6 @@ const COLD: &[Row] = &[
     STALL_SHARE,
 ];
 
-const SLOW_DISK: &[Row] = &[
-    ("p50_ms", "end to end, p50, ms", 2),
-    ("p99_ms", "end to end, p99, ms", 2),
-    ("ack_p99_ms", "acknowledgement, p99, ms", 2),
-    ("ack_max_ms", "acknowledgement, maximum, ms", 2),
-    ("anonymous_mib", "anonymous memory, MiB", 1),
-    STALL_MAX,
-    STALL_SHARE,
-];
-
 const PARTITIONS: &[Row] = &[
     ("create_s", "time to create the topics, s", 1),
     ("create_cpu_s", "server CPU to create them, s", 2),
@@ -150,18 +111,6 @@ const PARTITIONS: &[Row] = &[
     ("describe_ms", "`klamm topics --describe`, ms", 1),
 ];
 
-const MEMBERS: &[Row] = &[
-    ("cpu_s", "server CPU, s", 2),
-    ("seconds", "five rebalances, s", 2),
-    ("anonymous_mib", "anonymous memory, MiB", 1),
-];
-
-const CONSUMERS: &[Row] = &[
-    ("cpu_s", "server CPU, s", 2),
-    ("seconds", "four rebalances, s", 1),
-    ("anonymous_mib", "anonymous memory, MiB", 1),
-];
-
 const TRANSACTIONS: &[Row] = &[
     ("per_s", "transactions per second", 0),
     ("cpu_ms", "server CPU per transaction, ms", 2),
@@ -170,12 +119,6 @@ const TRANSACTIONS: &[Row] = &[
     ("anonymous_mib", "anonymous memory, MiB", 1),
     STALL_MAX,
     STALL_SHARE,
-];
-
-const OFFSETS: &[Row] = &[
-    ("commit_s", "time to commit, s", 2),
-    ("ready_ms", "first response after the restart, ms", 0),
-    ("loaded_ms", "further time until all offsets are loaded, ms", 0),
 ];
 
 const COMPACTION: &[Row] =
@@ -212,13 +155,6 @@ const FAILOVER: &[Row] = &[
     ("failed", "failed records", 0),
 ];
 
-const BUSY: &[Row] = &[
-    ("elections", "elections", 0),
-    ("fencings", "fenced brokers", 0),
-    ("java_ms", "longest wait, Java, ms", 0),
-    ("franz_go_ms", "longest wait, franz-go, ms", 0),
-];
-
 const LIBRARIES: &[Row] = &[
     (KLAMM_CLIENT, "`klamm-client`, records per CPU second", 0),
     (RDKAFKA, "rdkafka, records per CPU second", 0),
@@ -236,19 +172,14 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
     ("fsync-latency", LATENCY),
     ("no-fsync-produce", TRANSFER),
     ("no-fsync-latency", LATENCY),
-    ("slow-disk", SLOW_DISK),
     ("partitions", PARTITIONS),
-    ("members", MEMBERS),
-    ("consumers", CONSUMERS),
     ("transactions", TRANSACTIONS),
-    ("offsets", OFFSETS),
     ("compaction", COMPACTION),
     ("cluster-produce", TRANSFER),
     ("cluster-latency", CLUSTER_LATENCY),
     ("cluster-catch-up", CATCH_UP),
     ("idle-partitions", IDLE_PARTITIONS),
     ("record-cost", LATENCY),
-    ("after-burst", LATENCY),
     ("neighbor-none", NEIGHBOR),
     ("neighbor-creates", NEIGHBOR),
     ("neighbor-deletes", NEIGHBOR),
@@ -257,65 +188,16 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
     ("sustained", LATENCY),
     ("small-records", TRANSFER),
     ("secured-lz4", SECURED),
-    ("secured-zstd", SECURED),
-    ("flush", FLUSH),
-    ("highest-rate", HIGHEST_RATE),
-    ("many-producers", MANY_PRODUCERS),
-    ("many-consumers", LATENCY),
-    ("spread", LATENCY),
-    (growth::CONSUMERS.scenario, growth::CONSUMERS.rows),
-    (growth::CONNECTIONS.scenario, growth::CONNECTIONS.rows),
-    (growth::SIZE.scenario, growth::SIZE.rows),
-    (growth::PARTITIONS.scenario, growth::PARTITIONS.rows),
     ("failover-kill", FAILOVER),
     ("failover-restart", FAILOVER),
     ("failover-suspend", FAILOVER),
     ("failover-suspend-active", FAILOVER),
-    ("failover-busy", BUSY),
-    ("failover-partitions", &[("created_ms", "time until a topic is created, ms", 0)]),
-    (
-        "failover-idle",
-        &[("cpu_percent", "CPU, % of a core", 1), ("anonymous_mib", "anonymous memory, MiB", 1)],
-    ),
-    ("tls-produce", TRANSFER),
-    ("tls-consume", TRANSFER),
-    (
-        "tls-connect",
-        &[
-            ("per_s", "connections per second", 0),
-            ("cpu_ms", "server CPU per connection, ms", 2),
-            ("anonymous_mib", "anonymous memory, MiB", 1),
-        ],
-    ),
-    (
-        "acls-cpu",
-        &[
-            ("produce_ratio", "produce 200,000 records of 1 KiB", 2),
-            ("consume_ratio", "consume 1,000,000 records of 1 KiB", 2),
-            ("single_ratio", "produce and consume 2,000 single records per second", 2),
-        ],
-    ),
-    ("acls-metadata", &[("p50_ms", "response time, ms", 1)]),
-    (
-        "logins",
-        &[
-            ("p50_ms", "end to end, p50, ms", 2),
-            ("p99_ms", "end to end, p99, ms", 2),
-            ("quiet_p99_ms", "end to end without logins, p99, ms", 2),
-            ("max_ms", "end to end, maximum, ms", 2),
-            ("burst_s", "1,000 logins, s", 2),
-            STALL_MAX,
-            STALL_SHARE,
-        ],
-    ),
     ("client-produce-1024", LIBRARIES),
     ("client-consume-1024", LIBRARIES),
     ("client-produce-100", LIBRARIES),
     ("client-consume-100", LIBRARIES),
     ("streams-words", &[STREAMS_CPU, STREAMS_MEMORY]),
     ("streams-windows", &[STREAMS_CPU, STREAMS_MEMORY]),
-    ("streams-join", &[STREAMS_CPU, STREAMS_MEMORY]),
-    ("streams-restore", &[("seconds", "time, s", 1), ("cpu_s", "CPU, s", 1), STREAMS_MEMORY]),
     (
         "streams-large",
         &[
@@ -325,12 +207,6 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
             STREAMS_MEMORY,
         ],
     ),
-    (
-        "streams-latency",
-        &[("p50_ms", "end to end, p50, ms", 1), ("p99_ms", "end to end, p99, ms", 1)],
-    ),
-    ("streams-tasks", &[STREAMS_MEMORY, ("anonymous_mib", "anonymous memory, MiB", 0)]),
-    ("streams-start", &[("first_ms", "time to the first result, ms", 0)]),
     ("connect-start", &[("rest_ms", "time to the first REST response, ms", 0), CONNECT_MEMORY]),
     ("connect-files", CONNECT_FILES),
     ("connect-java", CONNECT_FILES),
@@ -346,18 +222,7 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
         ],
     ),
     ("groups-batches", QUEUE),
-    ("groups-single", QUEUE),
     ("groups-latency", &[("p50_ms", "p50, ms", 2), ("p99_ms", "p99, ms", 2)]),
-    (
-        "groups-backlog",
-        &[("per_s", "jobs per second", 0), ("ideal_percent", "of the ideal rate, %", 0)],
-    ),
-    ("groups-failover", &[("max_ms", "longest pause, ms", 0)]),
-    (
-        "groups-idle",
-        &[("cpu_percent", "CPU, % of one core", 1), ("kib", "memory per share partition, KiB", 1)],
-    ),
-    ("groups-streams", &[("cpu_ms", "CPU, ms", 0), ("settle_s", "time to settle, s", 1)]),
     ("schemas-reads", &[("cpu_us", "CPU per request, µs", 1)]),
     (
         "schemas-large",
@@ -369,11 +234,6 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
         ],
     ),
     ("schemas-serde", &[("write_ns", "write, ns", 0), ("read_ns", "read, ns", 0)]),
-    ("schemas-cdc", &[("cpu_us", "CPU per row, µs", 1), ("per_s", "rows per second", 0)]),
-    (
-        "schemas-checks",
-        &[("cpu_us", "CPU per record, µs", 2), ("other_cpu_us", "in another topic, µs", 2)],
-    ),
     (
         "tiered-directory",
         &[
@@ -381,15 +241,6 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
             ("read_cpu_s_per_gb", "CPU per GB read, s", 2),
             ("read_mb_per_s", "read rate, MB/s", 0),
             ("peak_mib", "peak resident memory, MiB", 0),
-        ],
-    ),
-    ("tiered-s3", &[("mb_per_s", "rate, MB/s", 0), ("requests_per_gib", "requests per GiB", 0)]),
-    (
-        "tiered-restart",
-        &[
-            ("first_s", "start until the first remote read, s", 2),
-            ("all_s", "until one of each partition, s", 2),
-            ("resident_mib", "resident memory, MiB", 0),
         ],
     ),
     (
@@ -403,7 +254,6 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
             ("scrubbing_ratio", "beside scrubbing / alone", 2),
         ],
     ),
-    ("tiered-idle", &[("listings", "listings", 0), ("requests", "other requests", 0)]),
     (
         "balance-join",
         &[
@@ -444,18 +294,7 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
     ),
     ("zookeeper-read", ZOOKEEPER_REQUESTS),
     ("zookeeper-write", ZOOKEEPER_REQUESTS),
-    (
-        "zookeeper-tree",
-        &[
-            ("per_s", "writes per second", 0),
-            ("p99_ms", "p99, ms", 0),
-            ("snapshot_p99_ms", "p99 during a snapshot, ms", 0),
-            ("ready_cpu_s", "CPU until ready, s", 2),
-            ("resident_mib", "resident memory, MiB", 0),
-        ],
-    ),
     ("zookeeper-failover", &[("median_ms", "median, ms", 0), ("max_ms", "maximum, ms", 0)]),
-    ("console-small", CONSOLE_PAGES),
     ("console-large", CONSOLE_PAGES),
     (
         "console-records",
@@ -471,5 +310,4 @@ pub(in crate::bench) const TABLES: &[(&str, &[Row])] = &[
     ),
     ("ready", &[("ready_ms", "time to the first response, ms", 0)]),
     ("recovery", &[("ready_ms", "time to the first response, ms", 0)]),
-    ("build", &[("seconds", "build, s", 0)]),
 ];

@@ -1,10 +1,9 @@
-//! Scenarios of size: many partitions, members of a group, committed offsets, a large log to be
-//! compacted, and many transactions. Each has its own server, started on an empty folder.
+//! Scenarios of size: many partitions, a large log to be compacted, and many transactions.
+//! Each has its own server, started on an empty folder.
 //!
 //! Not the job of this module: what load does to latency; that is in [`super::traffic`].
 
 mod compaction;
-mod groups;
 mod partitions;
 mod transactions;
 
@@ -23,15 +22,11 @@ pub(super) struct Scenario {
 
 const SCALE: &[Scenario] = &[
     Scenario { name: "partitions", measure: partitions::measure },
-    Scenario { name: "members", measure: groups::members },
-    Scenario { name: "offsets", measure: groups::offsets },
     Scenario { name: "compaction", measure: compaction::measure },
 ];
 
-const TRANSACTIONS: &[Scenario] = &[
-    Scenario { name: "transactions", measure: transactions::measure },
-    Scenario { name: "consumers", measure: groups::consumers },
-];
+const TRANSACTIONS: &[Scenario] =
+    &[Scenario { name: "transactions", measure: transactions::measure }];
 
 /// The scenarios of a choice, if they are here.
 pub(super) const fn scenarios(chosen: &Chosen) -> Option<&'static [Scenario]> {

@@ -1,6 +1,6 @@
 //! The process of a Java or Rust application; `benches/streams/README.md` has its protocol.
 
-use std::io::{BufRead as _, BufReader, Write as _};
+use std::io::{BufRead as _, BufReader};
 use std::process::{ChildStdout, Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
@@ -23,12 +23,6 @@ impl Application {
 
     pub(super) fn await_running(&mut self) -> Result<()> {
         self.await_line("RUNNING")
-    }
-
-    /// Returns when the local state is deleted, and the application starts again.
-    pub(super) fn restart_without_state(&mut self) -> Result<()> {
-        writeln!(self.process.stdin.as_mut().expect("the input is piped"))?;
-        self.await_line("STOPPED")
     }
 
     pub(super) fn signal(&self, name: &str) -> Result<()> {

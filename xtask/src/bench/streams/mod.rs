@@ -6,13 +6,8 @@
 //! CPU time is steady.
 //! - `words` has 300,000 lines of ten words, from 50,000 words with a Zipf distribution.
 //! - `windows` has one tumbling window of a minute, with 600,000 records and 100,000 random keys.
-//! - `join` has 400,000 left records, half of which match a right record a second later. The window
-//!   is 10 s in each direction.
-//! - `restore` loads 2,000,000 keys with 1,000 bytes each, on the second start in one process.
-//! - `large` restores 10,000,000 such keys in 512 MB, and then updates 100,000 random keys. Java
-//!   has a heap of 128 MiB, and 96 MiB for its RocksDB stores.
-//! - `latency` and `tasks` send 1,000 records per second. The latency lasts until a
-//!   `read_committed` consumer has the result.
+//! - `large` restores 10,000,000 keys with 1,000 bytes each in 512 MB, and then updates 100,000
+//!   random keys. Java has a heap of 128 MiB, and 96 MiB for its RocksDB stores.
 //!
 //! Invariants:
 //! - CPU time and memory are those of the application's process alone.
@@ -53,12 +48,7 @@ type Scenario = (&'static str, u64, fn(&Setup) -> Result<Vec<Figure>>);
 const SCENARIOS: &[Scenario] = &[
     ("words", PARTITIONS, |it| rate(it, "words", COMMIT_EACH_SECOND, 3, |lines| lines * 10)),
     ("windows", PARTITIONS, |it| rate(it, "windows", EXACTLY_ONCE, 6, |records| records)),
-    ("join", PARTITIONS, |it| rate(it, "join", COMMIT_EACH_SECOND, 6, |records| records / 3)),
-    ("restore", PARTITIONS, restore),
     ("large", PARTITIONS, large_state),
-    ("latency", PARTITIONS, latency),
-    ("tasks", 100, many_tasks),
-    ("start", PARTITIONS, start),
 ];
 
 /// A node with the topics of one scenario, and the library that is measured on it.
@@ -121,16 +111,6 @@ fn rate(
     Ok(rates(count, seconds, used))
 }
 
-fn restore(setup: &Setup) -> Result<Vec<Figure>> {
-    setup.client(&format!("produce state 0 {}", 2 * setup.bench.size.records))?;
-    let mut application = Application::start(setup.command("latest", &[]))?;
-    application.await_running()?;
-    application.restart_without_state()?;
-    let (seconds, used) = timed(application.id(), || application.await_running())?;
-    let [_, _, resident] = used.memory.figures();
-    Ok(vec![("seconds", seconds), ("cpu_s", used.cpu_seconds), resident])
-}
-
 fn large_state(setup: &Setup) -> Result<Vec<Figure>> {
     let (entries, count) = (10 * setup.bench.size.records, setup.bench.size.records / 10);
     setup.client(&format!("produce state 0 {entries}"))?;
@@ -146,31 +126,6 @@ fn large_state(setup: &Setup) -> Result<Vec<Figure>> {
         setup.process_backlog(&application, &format!("updates {} {count}", first - count))
     })?;
     Ok([rates(count, seconds, used), vec![("restore_s", restore_seconds)]].concat())
-}
-
-fn latency(setup: &Setup) -> Result<Vec<Figure>> {
-    let command = setup.command("latest", &[EXACTLY_ONCE, "commit.interval.ms=10"]);
-    let mut application = Application::start(command)?;
-    application.await_running()?;
-    let (percentiles, _) = steady(|| setup.steady_traffic(&application))?;
-    Ok(["p50_ms", "p99_ms"].into_iter().zip(percentiles).collect())
-}
-
-fn many_tasks(setup: &Setup) -> Result<Vec<Figure>> {
-    let mut application = Application::start(setup.command("latest", &[COMMIT_EACH_SECOND]))?;
-    application.await_running()?;
-    let (_, used) = setup.steady_traffic(&application)?;
-    let [anonymous, _, resident] = used.memory.figures();
-    Ok(vec![resident, anonymous])
-}
-
-fn start(setup: &Setup) -> Result<Vec<Figure>> {
-    setup.client("produce words 0 1")?;
-    let started_at = Instant::now();
-    let _application =
-        Application::start(setup.command("words", &["statestore.cache.max.bytes=0"]))?;
-    setup.client("first")?;
-    Ok(vec![("first_ms", started_at.elapsed().as_secs_f64() * 1000.0)])
 }
 
 impl Setup<'_> {
@@ -206,12 +161,6 @@ impl Setup<'_> {
             application.signal("CONT")?;
             self.client("await").map(drop)
         })
-    }
-
-    /// Returns the percentiles of the latency.
-    fn steady_traffic(&self, application: &Application) -> Result<(Vec<f64>, Used)> {
-        let seconds = self.bench.size.latency_seconds;
-        watch(&[application.id()], || self.client(&format!("latency {seconds}")))
     }
 }
 
