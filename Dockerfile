@@ -7,7 +7,7 @@ RUN /source/packaging/image/stub-sources /source /manifests
 
 FROM docker.io/library/rust:1.95-bookworm AS build
 RUN apt-get update \
- && apt-get install -y --no-install-recommends busybox ca-certificates libgssapi-krb5-2 netcat-openbsd procps tzdata
+ && apt-get install -y --no-install-recommends busybox ca-certificates curl libgssapi-krb5-2 netcat-openbsd procps tzdata
 WORKDIR /source
 # The default is one release build. `--build-arg PGO=true` compiles twice, for profile-guided optimization with LTO.
 ARG PGO=false

@@ -5,7 +5,7 @@
 
 use std::process::ExitCode;
 use std::sync::Mutex;
-use std::{fs, io, thread};
+use std::{io, thread};
 
 use anyhow::{Context, Result, ensure};
 use client::Address;

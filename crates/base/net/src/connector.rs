@@ -112,7 +112,8 @@ impl Connector {
             security,
             software_name: NODE_SOFTWARE_NAME,
             observer: None,
-            handshake: None, traffic: None,
+            handshake: None,
+            traffic: None,
         }
     }
 

@@ -246,7 +246,9 @@ impl RequestConnection {
             () = &mut timeout => return Err(RequestError::TimedOut(key)),
         };
         let (failure, traffic) = (self.failure.clone(), self.traffic.clone());
-        if let Some(traffic) = &traffic { traffic.requests.add(size); }
+        if let Some(traffic) = &traffic {
+            traffic.requests.add(size);
+        }
         Ok(PendingResponse { frame, key, version, timeout, failure, traffic })
     }
 
@@ -346,7 +348,9 @@ impl PendingResponse {
             frame = self.frame => frame.map_err(|_| self.failure.error())?,
             () = self.timeout => return Err(RequestError::TimedOut(key)),
         };
-        if let Some(traffic) = &self.traffic { traffic.responses.add(size_of::<i32>() + frame.len()); }
+        if let Some(traffic) = &self.traffic {
+            traffic.responses.add(size_of::<i32>() + frame.len());
+        }
         let mut reader = Reader::new(&frame);
         ResponseHeader::decode(&mut reader, key.response_header_version(version))?;
         let body_position = frame.len() - reader.remaining();

@@ -51,9 +51,7 @@ pub fn conserve_memory() {
 fn set_malloc_option(option: i32, value: i32) {
     // SAFETY: `mallopt` takes two numbers and touches nothing of ours; there is no other thread.
     if unsafe { libc::mallopt(option, value) } == 0 {
-        tracing::warn!(
-            "set malloc option {option}: the C library refuses"
-        );
+        tracing::warn!("set malloc option {option}: the C library refuses");
     }
 }
 

@@ -5,7 +5,6 @@ use std::os::fd::RawFd;
 
 use rustix::process::{Resource, getrlimit};
 
-
 /// Stands for no limit: more than a node needs, and a bounded table.
 const UNLIMITED: u64 = 1 << 20;
 

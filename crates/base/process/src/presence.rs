@@ -15,9 +15,10 @@ use anyhow::{Context, Result};
 use net::clock;
 use net::transport::Address;
 
-use crate::statement::{published_path, Condition, ListenerStatement, NodeStatement, Phase, ServingStatement, Statement};
+use crate::statement::{
+    Condition, ListenerStatement, NodeStatement, Phase, ServingStatement, Statement, published_path,
+};
 use crate::{environment, platform};
-
 
 /// The environment variable that keeps the nodes of one purpose apart from those of another: a
 /// command sees the nodes that have the same value, or like itself none.
@@ -55,9 +56,7 @@ impl Presence {
     /// Lets `status` and `stop` find this process under `name`, in the phase of its start.
     pub fn begin(name: &str, config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
         let published = Published::begin(name, config_file, variables).inspect_err(|error| {
-            tracing::warn!(
-                "`status` and `stop` will not find this process: {error:#}"
-            );
+            tracing::warn!("`status` and `stop` will not find this process: {error:#}");
         });
         Self(published.ok())
     }
@@ -105,9 +104,7 @@ impl Presence {
         };
         change(&mut published.statement);
         if let Err(error) = published.publish() {
-            tracing::warn!(
-                "`klamm server status` cannot show the state of this node: {error:#}"
-            );
+            tracing::warn!("`klamm server status` cannot show the state of this node: {error:#}");
         }
     }
 }

@@ -95,7 +95,18 @@ struct AddressFields {
 
 /// The keys that `klamm server status --output json` shows.
 const PUBLIC_KEYS: [&str; 12] = [
-    "state", "startedMs", "configFile", "nodeId", "roles", "logDirs", "metadataLogDir", "clusterId", "listeners", "offlineLogDirs", "isVoter", "hasActiveController",
+    "state",
+    "startedMs",
+    "configFile",
+    "nodeId",
+    "roles",
+    "logDirs",
+    "metadataLogDir",
+    "clusterId",
+    "listeners",
+    "offlineLogDirs",
+    "isVoter",
+    "hasActiveController",
 ];
 
 impl Statement {

@@ -66,11 +66,8 @@ pub fn install(
 /// Logs the warnings of these targets to standard error, unless the process has a log already.
 pub fn install_warnings(targets: &[&str]) {
     let filter = Targets::new().with_targets(targets.iter().map(|target| (*target, Level::WARN)));
-    let lines = Lines {
-        is_json: false,
-        audit_logger: None,
-        shows_colors: shows_colors(&io::stderr()),
-    };
+    let lines =
+        Lines { is_json: false, audit_logger: None, shows_colors: shows_colors(&io::stderr()) };
     let _ = subscriber(filter, lines, io::stderr).try_init();
 }
 
@@ -185,8 +182,7 @@ mod tests {
     fn log_text_as(is_json: bool, variable: Option<&str>) -> String {
         let memory = Memory::default();
         let writer = memory.clone();
-        let lines =
-            Lines { is_json, audit_logger: None, shows_colors: false };
+        let lines = Lines { is_json, audit_logger: None, shows_colors: false };
         let subscriber = subscriber(targets(variable).unwrap(), lines, move || writer.clone());
         tracing::subscriber::with_default(subscriber, || {
             tracing::warn!(target: "broker::part", port = 9092, "has begun");
@@ -224,11 +220,7 @@ mod tests {
         [false, true].map(|is_json| {
             let memory = Memory::default();
             let writer = memory.clone();
-            let lines = Lines {
-                is_json,
-                audit_logger: Some(AUDIT_LOGGER),
-                shows_colors: false,
-            };
+            let lines = Lines { is_json, audit_logger: Some(AUDIT_LOGGER), shows_colors: false };
             let subscriber = subscriber(targets(None).unwrap(), lines, move || writer.clone());
             tracing::subscriber::with_default(subscriber, &log);
             String::from_utf8(memory.0.lock().unwrap().clone()).unwrap()

@@ -8,6 +8,7 @@ use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
 
+use java::text_file::decode_lossy;
 use net::BoxFuture;
 use net::connector::{ClientSecurity, Identity};
 use net::oauth::Files;
@@ -16,7 +17,6 @@ use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::SERVICE_NAME;
 use security::sasl::{LoginConfig, Mechanism, reject_java_classes};
-use java::text_file::decode_lossy;
 use security::tls::TlsConfig;
 use security::{SecurityProtocol, SettingError};
 

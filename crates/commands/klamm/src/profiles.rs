@@ -3,7 +3,6 @@
 //! Invariant: no command prints a secret, and none takes one as an argument.
 
 use std::collections::BTreeSet;
-use std::io;
 use std::path::absolute;
 use std::process::ExitCode;
 
@@ -281,10 +280,7 @@ fn login(values: &Values) -> Result<Vec<(String, String)>> {
             bail!("--mechanism takes SCRAM-SHA-512, SCRAM-SHA-256 or PLAIN; for others, use --from")
         }
     };
-    let password = match path {
-        "-" => io::read_to_string(io::stdin()).context("read the password")?,
-        path => text_file::read(path)?,
-    };
+    let password = text_file::read_or_input(path)?;
     let [user, password] = [user, password.trim_end_matches(['\r', '\n'])]
         .map(|text| text.replace('\\', r"\\").replace('"', r#"\""#));
     let jaas = format!(

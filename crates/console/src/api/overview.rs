@@ -54,7 +54,7 @@ pub(super) async fn describe(caller: Caller) -> Result<Json<Value>> {
         "command": caller.settings.command("cluster health", &[]),
     });
     if let Some(usage) = details.snapshot.tier_usage() {
-        overview["tieredStorage"] = usage.to_json();
+        overview["tieredStorage"] = json!(usage);
     }
     Ok(Json(overview))
 }

@@ -7,11 +7,10 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
+use java::text_file::decode_lossy;
 use security::SettingError;
 use security::jaas::{JaasFile, LoginContext, PLAIN_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
-
-use java::text_file::decode_lossy;
 
 /// The directory in which the images look for relative names.
 const SECRETS_DIRECTORY: &str = "/etc/kafka/secrets";

@@ -9,9 +9,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
+use config::reports::{Report, ReportedFinding, TierUsage};
 use protocol::health_checks::{self, Severity};
 use protocol::sync::lock;
-use config::reports::{Report, ReportedFinding, TierUsage};
 
 /// The maximum number of findings that are reported for each check and severity. The last reported
 /// message gives the number of omitted findings.

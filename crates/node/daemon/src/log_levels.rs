@@ -19,9 +19,19 @@ use tracing::{Metadata, callsite};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Filter};
 
-
 /// Parts that can be named before they have logged anything.
-const CRATES: [&str; 10] = ["broker", "context", "controller", "coordination", "daemon", "klamm", "partitions", "quorum", "remote_log", "storage"];
+const CRATES: [&str; 10] = [
+    "broker",
+    "context",
+    "controller",
+    "coordination",
+    "daemon",
+    "klamm",
+    "partitions",
+    "quorum",
+    "remote_log",
+    "storage",
+];
 /// The library for object stores logs each retry of each request. Its callers log an outage once.
 const QUIET_PARTS: &[&str] = &["object_store::"];
 /// In a node, only the balancer uses the client library, and an operator would mistake the

@@ -1,9 +1,11 @@
 //! Describes a node in the plain data of a [`process::statement::Statement`].
 
-use process::statement::{published_path, Condition, ListenerStatement, NodeStatement, ServingStatement};
 use broker::node::Node;
 use config::BrokerConfig;
 use net::transport::Address;
+use process::statement::{
+    Condition, ListenerStatement, NodeStatement, ServingStatement, published_path,
+};
 
 pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
     let cluster_id = node.identity().cluster_id.clone();
@@ -12,7 +14,11 @@ pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
 
 pub(crate) fn condition(of_node: &broker::node::Condition) -> Condition {
     Condition {
-        offline_log_dirs: of_node.offline_log_dirs.iter().map(|path| published_path(path)).collect(),
+        offline_log_dirs: of_node
+            .offline_log_dirs
+            .iter()
+            .map(|path| published_path(path))
+            .collect(),
         is_voter: of_node.is_voter,
         has_active_controller: of_node.has_active_controller,
     }

@@ -7,6 +7,8 @@
 //!   busy data path does not cost an election;
 //! - one with a thread for every two processors, for TLS handshakes, so that a burst of new
 //!   connections does not delay requests.
+//!
+//! Handling two ready sockets before waking another worker saves no CPU time.
 
 use std::{env, io, thread};
 

@@ -4,6 +4,10 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use config::reports::TierUsage;
+use context::effective_config::TopicConfigs;
+use context::findings::{Finding, RaisedFinding};
+use partitions::LocalPartition;
 use protocol::health_checks;
 use protocol::ids::Offset;
 use protocol::sync::lock;
@@ -15,10 +19,6 @@ use tracing::warn;
 use super::gauges::Operation;
 use super::status::Failure;
 use super::{Cause, RemoteLog, TierError, name_of};
-use context::effective_config::TopicConfigs;
-use context::findings::{Finding, RaisedFinding};
-use config::reports::TierUsage;
-use partitions::LocalPartition;
 
 const INTERVAL_MS_MAX: u64 = 5_000;
 /// A disk that fills sooner makes an outage critical.

@@ -171,7 +171,8 @@ impl SecretSource {
                 (value.with_context(|| format!("the variable {name} is not set"))?, name.clone())
             }
             Self::File(path) => {
-                let text = terminal::text_file::read(path)?.trim_end_matches(['\r', '\n']).to_owned();
+                let text =
+                    terminal::text_file::read(path)?.trim_end_matches(['\r', '\n']).to_owned();
                 (text, path.display().to_string())
             }
         };
@@ -179,4 +180,3 @@ impl SecretSource {
         Ok(Secret::new(text))
     }
 }
-

@@ -18,7 +18,7 @@ use security::sasl::scram::ITERATIONS;
 
 use crate::definitions::{
     Connector, DEFAULT_ENTITY, DEFAULT_ITERATIONS, Definitions, ENTITY_KEYS, RESOURCE_KEYS,
-    Reference, SecretSource, Setting, Subject, Topic, User, VERSION, Version, read_text,
+    Reference, SecretSource, Setting, Subject, Topic, User, VERSION, Version,
 };
 use crate::yaml::{self, Content, Fields, Node};
 
@@ -242,8 +242,8 @@ fn version(node: &Node, directory: &Path) -> Result<Version> {
     };
     let (text, suggested) = match (fields.read("file", Node::text)?, fields.get("schema")) {
         (Some(path), None) => {
-            let text =
-                terminal::text_file::read(&directory.join(path)).map_err(|it| node.error(format!("{it:#}")))?;
+            let text = terminal::text_file::read(&directory.join(path))
+                .map_err(|it| node.error(format!("{it:#}")))?;
             (text, path.rsplit('.').next().and_then(format_of))
         }
         (None, Some(schema)) => (schema.text()?.to_owned(), None),

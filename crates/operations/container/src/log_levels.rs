@@ -13,7 +13,8 @@ const STARTUP_MODULES: [&str; 5] = [
     "klamm::schemas",
 ];
 /// The crates of a node that Kafka's loggers `kafka` and `org.apache.kafka` stand for.
-const NODE: &[&str] = &["broker", "context", "controller", "coordination", "partitions", "remote_log"];
+const NODE: &[&str] =
+    &["broker", "context", "controller", "coordination", "partitions", "remote_log"];
 /// Java loggers with their counterparts. Other names are kept, such as `kafka.authorizer.logger`.
 const LOGGERS: [(&str, &[&str]); 13] = [
     ("kafka", NODE),

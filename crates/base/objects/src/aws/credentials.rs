@@ -178,7 +178,9 @@ impl Lookup<'_> {
     /// A missing file is empty.
     fn read(&self, file: (&str, &str)) -> Result<String, BoxError> {
         let Some(path) = path_of(file, self.environment) else { return Ok(String::new()) };
-        match std::fs::read_to_string(&path) {
+        let decode =
+            |bytes: Vec<u8>| java::text_file::decode(&bytes).map_err(std::io::Error::other);
+        match std::fs::read(&path).and_then(decode) {
             Err(error) if error.kind() != ErrorKind::NotFound => {
                 Err(format!("read {}: {error}", path.display()).into())
             }
@@ -221,7 +223,7 @@ fn fixed(id: Option<&str>, secret: Option<&str>, token: Option<&str>) -> Found {
 /// The entries of the sections `[NAME]` and `[profile NAME]`.
 fn parse_profile(text: &str, name: &str) -> ConfigMap {
     let (mut profile, mut is_inside) = (ConfigMap::default(), false);
-    for line in text.lines().map(|line| line.trim_start_matches('\u{feff}').trim()) {
+    for line in text.lines().map(str::trim) {
         if let Some((section, _)) = line.strip_prefix('[').and_then(|rest| rest.split_once(']')) {
             is_inside = section.trim_start_matches("profile ").trim() == name;
         } else if let Some((key, value)) = line.split_once('=').filter(|_| is_inside) {
@@ -238,7 +240,7 @@ mod tests {
 
     #[test]
     fn a_profile_merges_its_sections_of_both_files() {
-        let text = "\u{feff}[profile a]\r\nx = 1\r\ny=2 # two\r\n[b]\ny=3\n[a] ; keys\nx=4=\n#x=5";
+        let text = "[profile a]\r\nx = 1\r\ny=2 # two\r\n[b]\ny=3\n[a] ; keys\nx=4=\n#x=5";
         let profile = parse_profile(text, "a");
         assert_eq!((profile.get("x"), profile.get("y")), (Some("4="), Some("2")));
     }

@@ -187,7 +187,9 @@ mod tests {
 
     #[test]
     fn malformed_rules_are_rejected() {
-        for rules in ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/", "RULE:(?P<a>b)/c/"] {
+        for rules in
+            ["default", "DEFAULTS", "RULE:a/b", "RULE:(/b/", "RULE:(?=a)/b/", "RULE:(?P<a>b)/c/"]
+        {
             assert_eq!(PrincipalMapping::parse(rules).unwrap_err().key, KEY, "{rules}");
         }
     }

@@ -16,7 +16,7 @@ use rustix::termios::tcgetwinsize;
 use crate::style::Style;
 
 pub use confirmation::{YES, ask, ask_to_continue, confirm, is_interactive};
-pub use progress::{report_progress, Progress, Unit, aside};
+pub use progress::{Progress, Unit, aside, report_progress};
 pub use screen::Screen;
 
 /// Writes a line to standard error; a terminal shows `part` of it in this style. A failure to do so

@@ -10,11 +10,11 @@ use std::time::{Duration, Instant};
 
 use protocol::sync::lock;
 
+use super::is_capable;
 use crate::json_line::Object;
+use crate::measures::{bytes, duration};
 use crate::output::Output;
 use crate::words::WIDTH;
-use super::is_capable;
-use crate::measures::{bytes, duration};
 
 /// The progress of some work. Dropping it removes the line.
 #[derive(Debug)]

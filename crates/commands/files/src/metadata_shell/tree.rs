@@ -5,14 +5,13 @@
 
 use std::sync::Arc;
 
-use java::calendar;
 use java::text::optional;
+use java::{calendar, number as java_number};
 use metadata::features::METADATA_VERSION;
 use metadata::image::{
     ConfigResource, MetadataImage, Provenance, QuotaEntity, ResourceKind, ScramMechanism,
     TopicImage,
 };
-use java::number as java_number;
 
 use super::node::Node;
 use super::registrations;

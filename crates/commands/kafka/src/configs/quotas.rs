@@ -10,8 +10,8 @@ use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
 use client::exception::Exception;
 use inspection::administration::Administration;
 use inspection::failure::first_failure;
-use protocol::Collect;
 use java::number as java_number;
+use protocol::Collect;
 use terminal::json_line::Object;
 use terminal::output::Output;
 

@@ -7,8 +7,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use exposition::Bucket;
-use protocol::Collect;
 use java::number as java_number;
+use protocol::Collect;
 
 use super::object_name::ObjectName;
 use super::samples::{self, Sample};

@@ -11,10 +11,9 @@ use std::fmt;
 
 use anyhow::{Result, anyhow};
 use client::TopicPartition;
-use serde_json::Value;
 use java::text_file::NotText;
-use terminal::text_file;
-use terminal::{Style, complain};
+use serde_json::Value;
+use terminal::{Style, complain, text_file};
 
 use place::{Step, field_name, line_of};
 

@@ -198,8 +198,7 @@ impl Session {
         out: &mut dyn Output,
     ) -> Result<State> {
         out.flush()?;
-        let mut reporter =
-            Reporter { out, reported_at: Instant::now() };
+        let mut reporter = Reporter { out, reported_at: Instant::now() };
         // The moves continue if the output is closed.
         let mut report = |event: Event<'_>| _ = reporter.report(event);
         let mut executor = Executor::new(&self.cluster, store, &mut report);

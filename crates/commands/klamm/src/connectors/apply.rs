@@ -9,10 +9,10 @@ use std::process::ExitCode;
 
 use anyhow::{Context, Result, ensure};
 use connect::ConnectorDefinition;
-use rest::{Method, path_segment};
 use process::Control;
 use protocol::Collect;
 use protocol::nearest::nearest;
+use rest::{Method, path_segment};
 use serde_json::{Value, json};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;

@@ -6,9 +6,9 @@
 use std::process::ExitCode;
 
 use anyhow::{Context, Error, Result};
-use rest::Method;
 use inspection::connector_resources::{DROP_WARNING, Resources, slot_name};
 use process::Control;
+use rest::Method;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;

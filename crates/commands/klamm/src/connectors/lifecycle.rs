@@ -3,8 +3,8 @@
 use std::process::ExitCode;
 
 use anyhow::{Error, Result};
-use rest::Method;
 use process::Control;
+use rest::Method;
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::output::Output;

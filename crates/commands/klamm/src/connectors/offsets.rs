@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::{Context, Error, Result, ensure};
-use rest::Method;
 use process::Control;
+use rest::Method;
 use serde_json::Value;
 use serde_json::value::RawValue;
 use terminal::arguments::OptionSpec;

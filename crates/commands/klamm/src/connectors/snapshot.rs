@@ -7,8 +7,8 @@ use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
 
 use anyhow::{Result, bail, ensure};
-use rest::{Method, path_segment};
 use process::Control;
+use rest::{Method, path_segment};
 use serde_json::{Value, json};
 use terminal::arguments::OptionSpec;
 use terminal::call::Call;

@@ -41,7 +41,7 @@ pub(super) fn print(
     if let Some(objects) = out.objects() {
         let mut report = object(snapshot, findings, now_ms);
         if let Some(usage) = snapshot.tier_usage() {
-            report = report.with("tieredStorage", usage.to_json());
+            report = report.with("tieredStorage", serde_json::json!(usage));
         }
         return objects.print(report.with("connectWorker", worker.map(Worker::json)));
     }

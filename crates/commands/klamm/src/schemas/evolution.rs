@@ -2,7 +2,6 @@
 
 use std::path::Path;
 use std::process::ExitCode;
-use std::{fs, io};
 
 use anyhow::{Context, Result, bail};
 use process::Control;
@@ -13,6 +12,7 @@ use terminal::arguments::OptionSpec;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::output::Output;
+use terminal::text_file;
 
 use super::session::{
     self, Session, elements, format_of, has_status, optional, options, subject_path, text,
@@ -130,7 +130,7 @@ fn comparable_text(session: &Session, subject: &str, latest: &Value, name: &str)
     let mut schema = latest.clone();
     match name == "latest" || name.parse::<i32>().is_ok() {
         true => schema = session.version(subject, name)?,
-        false => schema["schema"] = read_text(name)?.into(),
+        false => schema["schema"] = text_file::read_or_input(name)?.into(),
     }
     let parsed = parse(session, &schema).ok();
     Ok(indented(format_of(&schema), parsed.as_ref().map_or(text(&schema["schema"]), Schema::text)))
@@ -156,20 +156,9 @@ fn read_schema(session: &Session) -> Result<Value> {
     };
     let references =
         session.values.all(REFERENCE.long).map(reference).collect::<Result<Value>>()?;
-    Ok(json!({"schemaType": format.name(), "schema": read_text(file)?, "references": references}))
-}
-
-fn read_text(file: &str) -> Result<String> {
-    let read = || -> Result<String> {
-        let bytes = if file == "-" {
-            io::read_to_string(io::stdin())?.into_bytes()
-        } else {
-            fs::read(file)?
-        };
-        let text = String::from_utf8(java::text_file::to_utf8(&bytes)?.into_owned())?;
-        Ok(text.trim_start_matches('\u{feff}').to_owned())
-    };
-    read().with_context(|| format!("read {file}"))
+    Ok(
+        json!({"schemaType": format.name(), "schema": text_file::read_or_input(file)?, "references": references}),
+    )
 }
 
 /// None if the registry accepts the schema. The reasons are found here, because other registries

@@ -7,7 +7,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
-use std::{fs, io};
 
 use anyhow::{Context, Result, ensure};
 use process::Control;
@@ -77,7 +76,8 @@ pub fn export(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 pub fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&IMPORT, call, out, |session, out| {
         let file = session.operand(0, "FILE")?;
-        let lines = read_export(file).with_context(|| format!("read {file}"))?;
+        let lines = read_export(&terminal::text_file::read_or_input(file)?)
+            .with_context(|| format!("read {file}"))?;
         let of_kind = |kind| lines.iter().filter(move |line| line["kind"] == kind);
         let versions = in_order_of_references(of_kind("version").collect());
         let subjects = versions.iter().map(|version| text(&version["subject"])).collect_set();
@@ -214,10 +214,9 @@ fn highest_ids(
     known.into_iter().map(ask).collect()
 }
 
-fn read_export(file: &str) -> Result<Vec<Value>> {
-    let text = terminal::text_file::read_or_input(file)?;
+fn read_export(text: &str) -> Result<Vec<Value>> {
     let mut lines =
-        serde_json::Deserializer::from_str(&text).into_iter().collect::<Result<Vec<Value>, _>>()?;
+        serde_json::Deserializer::from_str(text).into_iter().collect::<Result<Vec<Value>, _>>()?;
     let end = lines.pop().unwrap_or_default();
     ensure!(end["kind"] == "end" && end["count"] == lines.len(), "it is not a complete export");
     ensure!(end["formatVersion"] == FORMAT_VERSION, "it has the format of a later release");

@@ -242,7 +242,10 @@ impl StoredOffsets {
         let Self { table, connector, has_identity, .. } = &*self;
         let values = offsets.iter().map(|(it, offset)| (it, *offset, LogIdentity::default()));
         let (identity, identify) = match has_identity {
-            true => (IDENTITY, format!(", topic_id = {winner}.topic_id, leader_epoch = {winner}.leader_epoch")),
+            true => (
+                IDENTITY,
+                format!(", topic_id = {winner}.topic_id, leader_epoch = {winner}.leader_epoch"),
+            ),
             false => ("", String::new()),
         };
         let statement = format!(

@@ -133,7 +133,8 @@ impl Settings {
 
     /// The command that sends the existing rows of a table.
     pub(crate) fn snapshot_command(&self, table: &TableName) -> String {
-        let [connector, table] = [&self.connector, &table.to_string()].map(|it| terminal::words::quote(it));
+        let [connector, table] =
+            [&self.connector, &table.to_string()].map(|it| terminal::words::quote(it));
         format!("klamm connectors snapshot {connector} {table}")
     }
 
@@ -274,4 +275,3 @@ fn skipped_operations(parsed: &ParsedConfig) -> Result<Vec<String>, KeyError> {
     };
     parsed.list(key).iter().map(read).collect()
 }
-

@@ -5,9 +5,9 @@ use std::path::{Path, PathBuf};
 use std::{env, fs};
 
 use connect_api::FileAccess;
+use java::text_file::decode_lossy;
 use security::jaas::{JaasFile, LoginContext};
 use security::java_options::{JavaOptions, KRB5_FILE};
-use java::text_file::decode_lossy;
 
 use super::WorkerConfig;
 

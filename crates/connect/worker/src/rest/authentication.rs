@@ -8,6 +8,7 @@ use std::path::Path;
 
 use connect_api::{Error, Result};
 use connect_tasks::WorkerConfig;
+use java::text_file::decode_lossy;
 use rest::Users;
 use security::jaas::JaasFile;
 use security::java_options::{JAAS_FILE, JavaOptions};
@@ -52,7 +53,8 @@ fn jaas_password_file(options: &JavaOptions) -> Result<String> {
         ))
     })?;
     read_file(path, |bytes| {
-        let jaas = JaasFile::parse(&String::from_utf8_lossy(bytes), options);
+        let text = decode_lossy(bytes).map_err(|error| Error::config(error.to_string()))?;
+        let jaas = JaasFile::parse(&text, options);
         file_option(&jaas.map_err(|error| Error::config(error.to_string()))?)
     })
 }

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use connect_api::{ConfigMap, Error, Result};
 use connect_core::TargetState;
-use java::text_file::decode;
+use java::text_file::{decode, decode_lossy};
 use serde::de::{self, DeserializeOwned, IgnoredAny, MapAccess, Visitor};
 use serde::{Deserialize, Deserializer};
 use serde_json::json;
@@ -64,7 +64,8 @@ impl ConnectorDefinition {
     }
 
     fn parse(text: &[u8]) -> Result<Self> {
-        let mut config = if text.trim_ascii_start().starts_with(b"{") {
+        let is_json = decode_lossy(text).is_ok_and(|text| text.trim_start().starts_with('{'));
+        let mut config = if is_json {
             let fields: BTreeMap<String, Box<RawValue>> = parse_json(text)?;
             if fields.get("config").is_some_and(|config| config.get().starts_with('{')) {
                 return parse_json::<CreateRequest>(text)?.definition()?.require_name();

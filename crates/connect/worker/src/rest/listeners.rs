@@ -36,7 +36,10 @@ pub(super) async fn listen(
             "http" => None,
             "https" => {
                 let settings = connect_tasks::listener_settings(config.originals(), key);
-Some(rest::https_acceptor(&settings).map_err(|error| Error::config(error.to_string()))?)
+                Some(
+                    rest::https_acceptor(&settings)
+                        .map_err(|error| Error::config(error.to_string()))?,
+                )
             }
             _ => return Err(invalid().into()),
         }

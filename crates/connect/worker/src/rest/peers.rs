@@ -4,7 +4,6 @@
 
 use std::collections::BTreeSet;
 
-use rest::{RestClient, RestRequest, path_segment};
 use axum::http::request::Parts;
 use axum::response::IntoResponse;
 use connect_api::{Bytes, Error, async_trait};
@@ -13,6 +12,7 @@ use connect_tasks::host::PluginInfo;
 use hyper::header::{AUTHORIZATION, CONTENT_TYPE, HeaderName, HeaderValue, LOCATION};
 use hyper::{HeaderMap, Method, StatusCode, Uri};
 use protocol::Collect;
+use rest::{RestClient, RestRequest, path_segment};
 
 use super::definition::parse_json;
 use super::request::Parameters;
@@ -95,7 +95,7 @@ impl PluginDirectory for RestClient {
     async fn plugin_classes(&self, worker_url: &str) -> connect_api::Result<BTreeSet<String>> {
         let request = RestRequest::new(Method::GET, "/connector-plugins?connectorsOnly=false", "");
         let response = self.send(worker_url, request).await;
-let response = response.map_err(|error| Error::retriable(error.to_string()))?;
+        let response = response.map_err(|error| Error::retriable(error.to_string()))?;
         if !response.status.is_success() {
             return Err(Error::failed(response.error_message()));
         }

@@ -6,11 +6,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use rest::{RestClient, Server, ServerOptions, new_connections};
 use connect_api::Result;
 use connect_tasks::WorkerConfig;
 use net::SpawnInSet;
 use net::transport::Transport;
+use rest::{RestClient, Server, ServerOptions, new_connections};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;

@@ -8,7 +8,6 @@ use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rest::{RestClient, Activity, Users};
 use axum::Router;
 use axum::body::Body;
 use axum::http::request::Parts;
@@ -22,6 +21,7 @@ use hyper::service::Service as _;
 use hyper::{Method, Request, StatusCode, Uri};
 use hyper_util::service::TowerToHyperService;
 use net::{BoxFuture, http};
+use rest::{Activity, RestClient, Users};
 use security::java_options::JavaOptions;
 use tokio::sync::{Semaphore, SemaphorePermit};
 use tokio::time::timeout;

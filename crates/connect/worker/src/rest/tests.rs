@@ -4,12 +4,12 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rest::RestClient;
 use connect_api::{ConfigMap, Result};
 use connect_tasks::{WorkerConfig, WorkerMode};
 use net::tls::TlsConnector;
 use net::transport::memory::{MemoryFaults, MemoryNetwork, MemoryTransport};
 use net::transport::{Address, Connection, Transport};
+use rest::RestClient;
 use security::java_options::JavaOptions;
 use security::tls::TlsConfig;
 use tempfile::NamedTempFile;

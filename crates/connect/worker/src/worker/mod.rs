@@ -14,17 +14,19 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use rest::{RestClient, MetricsEndpoint};
 use connect_api::drops::Drops;
 use connect_api::{ConfigMap, Error, Plugin, Plugins, Result};
 use connect_hosts::{HostSetup, RoutingHost};
 use connect_tasks::{WorkerConfig, WorkerMode, open_offset_store};
 use net::transport::tcp::{TcpOptions, TcpTransport};
+use rest::{MetricsEndpoint, RestClient};
 use tokio::sync::watch;
 use tracing::{info, warn};
 
 use crate::herder::{Health, Herder, HerderParts};
-use crate::rest::{Api, ConnectorDefinition, LogFilter, Loggers, RestServer, plugin_directory, Services, Startup};
+use crate::rest::{
+    Api, ConnectorDefinition, LogFilter, Loggers, RestServer, Services, Startup, plugin_directory,
+};
 
 pub use defaults::DEFAULT_URL;
 pub use program::run_with;

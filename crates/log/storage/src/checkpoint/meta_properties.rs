@@ -7,8 +7,8 @@
 
 use std::collections::BTreeMap;
 
-use protocol::Uuid;
 use java::properties;
+use protocol::Uuid;
 
 use super::{MalformedFile, WholeFile};
 

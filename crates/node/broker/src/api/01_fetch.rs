@@ -9,7 +9,8 @@
 //! - A fetch waits up to `max_wait_ms` for `min_bytes`. The wait ends at once if an existing and
 //!   authorized partition cannot be read, if a partition may have more records in its next segment,
 //!   if the consumer is redirected to another replica, or if the fetcher's log has diverged from
-//!   the local log.
+//!   the local log. A fetch does not linger to collect more records, because that would nearly
+//!   double the median latency to save a fifth of the CPU time.
 //! - `read_committed` consumers also get the aborted transactions among the returned records
 //!   (KIP-98). The list may include some transactions that begin after those records.
 //! - An invalid isolation level gets UNKNOWN_SERVER_ERROR if the request has any partition to read.

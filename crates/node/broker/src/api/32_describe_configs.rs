@@ -28,12 +28,13 @@ use config::reports::{Report, ReportedFinding, TierUsage};
 use config::{ConfigEntry, ConfigSource, DynamicConfig, Kind};
 use context::authorization::{Operation, Resource};
 use context::disk_probe::{self, DiskProbe};
-use context::findings;
 use metadata::controller::{ApiError, check_topic_name};
 use metadata::image::{ConfigResource, MetadataImage, ResourceKind};
 use net::server::Handled;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use protocol::generated::describe_configs_response::{DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym};
+use protocol::generated::describe_configs_response::{
+    DescribeConfigsResourceResult, DescribeConfigsResult, DescribeConfigsSynonym,
+};
 use protocol::generated::{DescribeConfigsRequest, DescribeConfigsResponse};
 use protocol::{Collect, ErrorCode};
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use super::*;
-use crate::{DynamicConfig, Scope};
 use crate::BalancerMode::{Advise, Continuous, Off};
+use crate::{DynamicConfig, Scope};
 
 const CONFLUENT: &str = "confluent.balancer.enable=true
 confluent.balancer.heal.uneven.load.trigger=ANY_UNEVEN_LOAD

@@ -5,11 +5,11 @@ use anyhow::{Context, Result, bail};
 use client::TopicPartition;
 use client::exception::Exception;
 use client::probe::Probe;
+use config::reports::{Report, ReportedFinding};
 use net::transport::Address;
 use protocol::ErrorCode;
 use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
-use config::reports::{Report, ReportedFinding};
 
 use super::TierUsage;
 use super::findings::{Finding, Severity};
@@ -31,7 +31,9 @@ pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<D
         resource_type: BROKER,
         resource_name: id.to_string().into(),
         configuration_keys: Some(
-            [ReportedFinding::KEY, TierUsage::KEY, REGISTRY_KEY, BALANCER_KEY].map(Into::into).into(),
+            [ReportedFinding::KEY, TierUsage::KEY, REGISTRY_KEY, BALANCER_KEY]
+                .map(Into::into)
+                .into(),
         ),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };

@@ -17,9 +17,9 @@ use anyhow::Result;
 use client::TopicPartition;
 use client::probe::join_all;
 
+pub use config::reports::TierUsage;
 pub use log_dirs::{LogDir, describe as describe_log_dirs};
 pub use snapshot::{BrokerReport, Snapshot};
-pub use config::reports::TierUsage;
 pub use topology::{Broker, PartitionState, Topology};
 pub use transactions::{
     CoordinatedTransaction, OpenTransaction, Transactions, coordinated_at, idle_at, require_all_ids,

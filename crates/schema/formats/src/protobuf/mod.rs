@@ -9,7 +9,7 @@ mod descriptors;
 mod editions;
 mod equivalence;
 mod features;
-mod fastest;
+mod lenient;
 mod nesting;
 mod numbering;
 mod options;

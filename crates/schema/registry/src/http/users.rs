@@ -129,9 +129,9 @@ fn jaas_password_file(
              SCHEMA_REGISTRY_OPTS"
         ))
     };
-    let text = read(options.jaas_file().ok_or_else(missing)?)?;
-    let jaas =
-        JaasFile::parse(&String::from_utf8_lossy(&text), options).map_err(StartError::new)?;
+    let bytes = read(options.jaas_file().ok_or_else(missing)?)?;
+    let text = java::text_file::decode_lossy(&bytes).map_err(StartError::new)?;
+    let jaas = JaasFile::parse(&text, options).map_err(StartError::new)?;
     let realm = config.get(&["authentication.realm"]).unwrap_or_default();
     if let [(class, options)] =
         jaas.section(realm).into_iter().flat_map(|it| it.modules()).collect::<Vec<_>>()[..]
@@ -177,9 +177,5 @@ fn read_properties(path: &str) -> Result<ConfigMap, StartError> {
 }
 
 fn read(path: &Path) -> Result<Vec<u8>, StartError> {
-    let invalid = |cause: &dyn std::fmt::Display| {
-        StartError::new(format!("read {}: {cause}", path.display()))
-    };
-    let bytes = fs::read(path).map_err(|error| invalid(&error))?;
-    Ok(bytes)
+    fs::read(path).map_err(|error| StartError::new(format!("read {}: {error}", path.display())))
 }

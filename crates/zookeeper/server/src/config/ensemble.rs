@@ -12,9 +12,9 @@ use std::io::ErrorKind;
 use std::net::IpAddr;
 use std::path::Path;
 
+use java::text_file::decode_lossy;
 use net::transport::Address;
 use protocol::Collect;
-use java::text_file::decode_lossy;
 
 use super::error::ConfigError;
 use super::images::ID_VARIABLES;

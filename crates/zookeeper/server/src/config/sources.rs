@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::io::{self, ErrorKind};
 use std::path::Path;
 
-use java::properties::{parse_entries, parse_config};
+use java::properties::{parse_config, parse_entries};
 use security::ConfigMap;
 use security::java_options::JavaOptions;
 

@@ -5,10 +5,13 @@ use connect_api::Bytes;
 use hyper::header::LOCATION;
 use hyper::{HeaderMap, StatusCode};
 use protocol::Collect;
-use serde::Serialize;
 use rest::path_segment;
+use serde::Serialize;
 
-use crate::herder::{ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Herder, HerderError, HerderResult};
+use crate::herder::{
+    ConnectorInfo, ConnectorStateInfo, ConnectorTaskId, ConnectorType, Herder, HerderError,
+    HerderResult,
+};
 use crate::rest::definition::{ConnectorDefinition, CreateRequest, Entries};
 use crate::rest::peers::signature;
 use crate::rest::request::{Json, Parameters, Segments};

@@ -3,7 +3,8 @@
 //!
 //! Without it, a flush or the kernel would send gigabytes to the device at once. The device's queue
 //! would then be full for a long time, and appends that need a page or a file system block would
-//! stall.
+//! stall. A lower priority, smaller steps or a lag behind the writer save neither CPU time nor
+//! latency.
 //!
 //! Invariants:
 //! - Writeback makes nothing durable, and only an fsync of the same file waits for it. If the

@@ -82,7 +82,8 @@ async fn brokers_observe_the_quorum() {
     let channel = async |node: &Node, name: &str| {
         value(node, &format!("kafka_server_raftchannelmetrics_{name}_total"), "").await.unwrap()
     };
-    let (responses, requests) = (channel(&first, "response").await, channel(&first, "request").await);
+    let (responses, requests) =
+        (channel(&first, "response").await, channel(&first, "request").await);
     assert!(responses > 0.0 && requests >= responses, "{requests} {responses}");
     assert!(channel(&first, "outgoing_byte").await > 10.0 * requests);
     assert!(channel(&first, "incoming_byte").await > 10.0 * responses);

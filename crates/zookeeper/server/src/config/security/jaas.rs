@@ -7,12 +7,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::{fs, io};
 
+use java::text_file::decode_lossy;
 use protocol::Collect;
 use security::Secret;
 use security::jaas::{JaasFile, KERBEROS_MODULE, LoginContext, PLAIN_MODULE, SCRAM_MODULE};
 use security::java_options::{JAAS_FILE, JavaOptions};
 use security::sasl::kerberos::{KerberosLogin, Keytab};
-use java::text_file::decode_lossy;
 use znode::digest_md5::{Login, Users};
 
 use super::bitnami;
