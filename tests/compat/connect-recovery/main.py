@@ -1,8 +1,8 @@
-"""Recovery of a Connect worker and its tasks: main.py KLAMM SCRATCH [long]
+"""Recovery of a Connect worker and its tasks: main.py KLAMM SCRATCH
 
 Failed tasks restart with a backoff, unless their configuration is wrong or restarts are disabled. A hung
 task blocks nothing. A pipeline survives restarts of the worker and the broker, and malformed internal
-records. `long` adds a lost session, an offsets outage, 1,000 connectors, and the statuses
+records. It also covers a lost session, an offsets outage, 1,000 connectors, and the statuses
 as a Java worker reports them.
 """
 
@@ -150,7 +150,7 @@ def write_malformed_records(cluster: Cluster) -> None:
     producer.flush()
 
 
-def check_distributed(worker: Worker, cluster: Cluster, scratch: Path, is_long: bool) -> None:
+def check_distributed(worker: Worker, cluster: Cluster, scratch: Path) -> None:
     pipeline = Pipeline(cluster, scratch, "lines")
     pipeline.create(worker)
     pipeline.copy_line()
@@ -167,9 +167,8 @@ def check_distributed(worker: Worker, cluster: Cluster, scratch: Path, is_long: 
 
     cluster.kill(1)
     expect("connectors without a broker", len(worker.call("GET", "/connectors?expand=status")), 3)
-    if is_long:
-        worker.wait_for("lines-source", "UNASSIGNED")
-        expect("health without a session", worker.request("GET", "/health").status, 500)
+    worker.wait_for("lines-source", "UNASSIGNED")
+    expect("health without a session", worker.request("GET", "/health").status, 500)
     cluster.start(1)
     pipeline.copy_line()
     worker.stop_connector("lines-source")
@@ -238,21 +237,19 @@ def check_java_reports_restarts(worker: Worker, java: Worker, scratch: Path) -> 
 
 
 def main() -> None:
-    klamm, scratch, is_long = sys.argv[1], Path(sys.argv[2]).resolve(), "long" in sys.argv[3:]
+    klamm, scratch = sys.argv[1], Path(sys.argv[2]).resolve()
     with Cluster(klamm, scratch, 1) as cluster:
         properties = PROPERTIES | {"bootstrap.servers": cluster.bootstrap}
         with Worker(klamm, scratch, "standalone", properties, standalone=[]) as worker:
             check_standalone(worker, cluster, scratch)
         with Worker(klamm, scratch, "distributed", properties) as worker:
-            check_distributed(worker, cluster, scratch, is_long)
-        if is_long:
-            with Worker(klamm, scratch, "many", properties | {"group.id": "many"}) as worker:
-                check_many_connectors(worker, cluster, scratch)
-            mixed = properties | {"group.id": "mixed"}
-            with Worker(klamm, scratch, "mixed", mixed) as worker, Worker(None, scratch, "java", mixed) as java:
-                check_java_reports_restarts(worker, java, scratch)
-    if is_long:
-        check_offsets_outage(klamm, scratch / "outage")
+            check_distributed(worker, cluster, scratch)
+        with Worker(klamm, scratch, "many", properties | {"group.id": "many"}) as worker:
+            check_many_connectors(worker, cluster, scratch)
+        mixed = properties | {"group.id": "mixed"}
+        with Worker(klamm, scratch, "mixed", mixed) as worker, Worker(None, scratch, "java", mixed) as java:
+            check_java_reports_restarts(worker, java, scratch)
+    check_offsets_outage(klamm, scratch / "outage")
     print("Connect recovers failed and hung tasks, and restarts of the worker and the broker")
 
 

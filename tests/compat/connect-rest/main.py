@@ -1,7 +1,7 @@
-"""The REST API and the commands of a Connect worker: main.py KLAMM SCRATCH [long]
+"""The REST API and the commands of a Connect worker: main.py KLAMM SCRATCH
 
 Sends the same requests to Klamm's worker and to Kafka's, and fails on any difference that is not
-listed. Also checks the quickstart, security and `klamm connectors`. `long` adds the commands against
+listed. Also checks the quickstart, security and `klamm connectors`. Finally, it runs the commands against
 Kafka's worker, and a secured cluster with one worker of each kind.
 """
 
@@ -23,7 +23,7 @@ ODD_NAME = "a b/../\"c\"?'d'#%2F&{ü}"
 
 
 def main() -> None:
-    klamm, scratch, is_long = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve(), "long" in sys.argv[3:]
+    klamm, scratch = Path(sys.argv[1]).resolve(), Path(sys.argv[2]).resolve()
 
     def folder(name: str) -> Path:
         (scratch / name).mkdir(parents=True)
@@ -61,9 +61,8 @@ def main() -> None:
         anonymous.passwords(klamm, cluster, folder("passwords"))
         anonymous.files(klamm, cluster, folder("hidden-files"))
         comparison.compare(expected.result(), actual)
-        if is_long:
-            commands.check(klamm, java, theirs, "a b")
-            secured.forwarding(klamm, other, folder("mixed"), with_java=True)
+        commands.check(klamm, java, theirs, "a b")
+        secured.forwarding(klamm, other, folder("mixed"), with_java=True)
     listed = sum(request.difference is not None for request, _ in actual)
     print(f"Connect REST: {len(actual)} responses compared with Kafka's, {listed} with a listed difference")
 

@@ -1,6 +1,6 @@
-"""Runs source and sink tasks through the REST API: main.py KLAMM SCRATCH [long]
+"""Runs source and sink tasks through the REST API: main.py KLAMM SCRATCH
 
-With `long`, Kafka's worker runs the same cases, the results are compared, and the two workers continue from
+Kafka's worker runs the same cases, the results are compared, and the two workers continue from
 each other's offsets file.
 """
 
@@ -57,9 +57,9 @@ SETTINGS = {
 
 
 def main() -> None:
-    klamm, scratch, is_long = sys.argv[1], Path(sys.argv[2]).resolve(), "long" in sys.argv[3:]
+    klamm, scratch = sys.argv[1], Path(sys.argv[2]).resolve()
     results = []
-    for program in [klamm, None] if is_long else [klamm]:
+    for program in [klamm, None]:
         folder = scratch / ("klamm" if program else "kafka")
         folder.mkdir(parents=True)
         plain = AT_LEAST_ONCE + (ONLY_KLAMM if program else [])
@@ -73,7 +73,7 @@ def main() -> None:
         for ours, kafkas in zip(results[0][name], expected, strict=True):
             if ours != kafkas:
                 raise Failure(f"{name}:\nKlamm: {ours}\nKafka: {kafkas}")
-    print(f"{len(results[0])} cases passed" + (f", {len(results[-1])} of them as in Kafka" if is_long else ""))
+    print(f"{len(results[0])} cases passed, {len(results[-1])} of them as in Kafka")
 
 
 def run_cases(program: str | None, cluster: Cluster, folder: Path, checks: Sequence[Check]) -> dict[str, list[str]]:

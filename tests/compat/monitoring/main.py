@@ -1,7 +1,7 @@
-"""The Grafana dashboard and the alert rules: main.py KLAMM SCRATCH [long]
+"""The Grafana dashboard and the alert rules: main.py KLAMM SCRATCH
 
 Every series that they select exists on a live cluster, and so do those of Confluent's and Grafana's dashboards.
-`long` also runs them in Prometheus, and kills nodes.
+The check also runs them in Prometheus, and kills nodes.
 """
 
 import re
@@ -33,7 +33,7 @@ class MonitoredNodes(Nodes):
         }
 
 
-def main(klamm: Path, scratch: Path, is_long: bool) -> None:
+def main(klamm: Path, scratch: Path) -> None:
     with MonitoredNodes(klamm, scratch, ["klamm"] * len(IDS)) as nodes:
         nodes.create_topic("orders", [[1, 2, 3], [2, 3, 1]])
         producer = Producer(nodes.librdkafka_settings())
@@ -45,10 +45,9 @@ def main(klamm: Path, scratch: Path, is_long: bool) -> None:
         targets = nodes.addresses("metrics").split(",")
         nodes.until("all series exist", lambda: has_all_series(targets))
         print(f"all series of {len(TARGETS)} dashboard queries and {len(RULES)} alerts exist")
-        if is_long:
-            check_alerts(scratch)
-            with Prometheus(scratch, targets) as prometheus:
-                check_outage(nodes, prometheus)
+        check_alerts(scratch)
+        with Prometheus(scratch, targets) as prometheus:
+            check_outage(nodes, prometheus)
 
 
 def consume(nodes: Nodes) -> None:
@@ -88,4 +87,4 @@ def check_outage(nodes: Nodes, prometheus: Prometheus) -> None:
     prometheus.wait_for_alerts("KlammUncleanLeaderElection")
 
 
-main(Path(sys.argv[1]), Path(sys.argv[2]), sys.argv[3:] == ["long"])
+main(Path(sys.argv[1]), Path(sys.argv[2]))

@@ -1,4 +1,4 @@
-"""Sessions and membership on three servers: run zookeeper-ensemble KLAMM SCRATCH [long | CHECK...]"""
+"""Sessions and membership on three servers: run zookeeper-ensemble KLAMM SCRATCH [CHECK...]"""
 
 import shutil
 import sys
@@ -101,11 +101,10 @@ def expect_session(client: KazooClient, session: int) -> None:
     expect("the session and the ephemeral's owner", (client.client_id[0], stat.ephemeralOwner), (session, session))
 
 
-SHORT = (session_moves, full_restart)
-CHECKS = {check.__name__: check for check in (*SHORT, other_ensemble, slow_links, lost_replication)}
+CHECKS = {check.__name__: check for check in (session_moves, full_restart, other_ensemble, slow_links, lost_replication)}
 
 if __name__ == "__main__":
     klamm, scratch, *names = sys.argv[1:]
-    for check in CHECKS.values() if names == ["long"] else [CHECKS[name] for name in names] or SHORT:
+    for check in [CHECKS[name] for name in names] or CHECKS.values():
         check(Ensemble(Klamm(klamm), Path(scratch) / check.__name__, 3))
         print(f"ok {check.__name__}", flush=True)

@@ -1,6 +1,6 @@
-"""An operator's work with ZooKeeper servers: main.py KLAMM SCRATCH [long]
+"""An operator's work with ZooKeeper servers: main.py KLAMM SCRATCH
 
-`long` also runs the checks of the reports against Apache ZooKeeper, and needs Java and Maven.
+It also runs the checks of the reports against Apache ZooKeeper, and needs Java and Maven.
 """
 
 import os
@@ -41,10 +41,9 @@ def main() -> None:
         print(f"ok: {check.__doc__}", flush=True)
     names = reports.check(Klamm(klamm), scratch / "reports")
     print("ok: The reports.", flush=True)
-    if "long" in sys.argv[3:]:
-        own = names - reports.check(Apache(artifacts=HTTP_ARTIFACTS), scratch / "apache")
-        assert own <= reports.OWN_NAMES, own - reports.OWN_NAMES
-        print("ok: Apache ZooKeeper passes the same checks, and has the same names.")
+    own = names - reports.check(Apache(artifacts=HTTP_ARTIFACTS), scratch / "apache")
+    assert own <= reports.OWN_NAMES, own - reports.OWN_NAMES
+    print("ok: Apache ZooKeeper passes the same checks, and has the same names.")
 
 
 if __name__ == "__main__":

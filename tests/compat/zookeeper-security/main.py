@@ -1,6 +1,6 @@
 """TLS and SASL of the ZooKeeper server, with the Java client, kazoo and users' configurations.
 
-Arguments: KLAMM SCRATCH [long]. `long` adds rolling restarts, and runs the checks of clients against
+Arguments: KLAMM SCRATCH. It includes rolling restarts, and runs the checks of clients against
 Apache ZooKeeper too, which shows that their expectations are its behaviour. Needs the KDC of ../kerberos.
 """
 
@@ -29,7 +29,7 @@ OWN = [
 ]
 
 
-def main(binary: str, directory: str, *arguments: str) -> None:
+def main(binary: str, directory: str) -> None:
     klamm, scratch = Klamm(binary), Path(directory).resolve()
     os.environ["KLAMM_LOG"] = "debug"
     with (
@@ -38,8 +38,7 @@ def main(binary: str, directory: str, *arguments: str) -> None:
     ):
         common = [update_wrapper(partial(kerberos.identities, realm=realm), kerberos.identities), *COMMON]
         runs = [(check, klamm) for check in OWN + common]
-        if "long" in arguments:
-            runs += [(three_servers.rolling_restarts, klamm), *((check, Apache()) for check in common)]
+        runs += [(three_servers.rolling_restarts, klamm), *((check, Apache()) for check in common)]
         for check, program in runs:
             folder = scratch / f"{type(program).__name__}-{check.__name__}"
             folder.mkdir()
