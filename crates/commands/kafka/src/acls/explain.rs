@@ -1,7 +1,7 @@
-//! `--explain`: evaluates the ACLs of a cluster as its authorizer does, and names the commands that
-//! would allow what is denied.
+//! Implements `--explain`, which evaluates a cluster's ACLs in the same way as the authorizer. For
+//! each denied operation, the tool prints the commands that would allow the operation.
 //!
-//! Invariant: an explanation lists each unknown fact that could reverse it.
+//! Invariant: an explanation lists each unknown fact that could reverse its decision.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::{IpAddr, Ipv4Addr};
@@ -26,7 +26,7 @@ use crate::support::single_value::SingleValue;
 
 const SUPER_USERS: &str = "super.users";
 const ALLOW_EVERYONE: &str = "allow.everyone.if.no.acl.found";
-/// Stands for an unknown host: no ACL for the address of a client applies to it.
+/// The placeholder for an unknown host. No ACL for a real client address matches this address.
 const SOME_HOST: IpAddr = IpAddr::V4(Ipv4Addr::UNSPECIFIED);
 
 /// The principals, operations and resources to explain.
@@ -34,18 +34,18 @@ pub(super) struct Questions {
     principals: BTreeSet<Principal>,
     host: Option<IpAddr>,
     operations: BTreeMap<Pattern, BTreeSet<Operation>>,
-    /// The program with its options for connecting, which starts each proposed command.
+    /// The program name and its connection options, with which each proposed command starts.
     command: String,
 }
 
-/// The settings of the authorizer; none where the node does not reveal one.
+/// The authorizer's settings. A field is `None` if the node does not reveal the setting.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Settings {
     super_users: Option<BTreeSet<Principal>>,
     allow_everyone: Option<bool>,
 }
 
-/// The answer for one principal, operation and resource.
+/// The authorizer's decision for one principal, operation and resource.
 pub(super) struct Explanation<'a> {
     action: Action<'a>,
     host: Option<IpAddr>,
@@ -57,7 +57,8 @@ pub(super) struct Explanation<'a> {
 }
 
 impl Settings {
-    /// Reads them from one node. The caller may lack the permission for that.
+    /// Reads the settings from one node. If that fails, for example because the user lacks the
+    /// permission, the settings are unknown.
     async fn describe(admin: &Admin) -> Self {
         let nodes = admin.describe_cluster().await.map(|it| it.nodes).unwrap_or_default();
         let Some(node) = nodes.first() else { return Self::default() };
@@ -70,7 +71,7 @@ impl Settings {
     pub(super) fn of(entries: &[ConfigEntry]) -> Self {
         let value = |key: &str| match entries.iter().find(|entry| entry.name == key) {
             Some(entry) if entry.is_sensitive => None,
-            entry => Some(entry.and_then(|it| it.value.as_deref()).unwrap_or_default()),
+            entry => Some(entry.and_then(|entry| entry.value.as_deref()).unwrap_or_default()),
         };
         Self {
             super_users: value(SUPER_USERS).and_then(|it| Policy::parse_super_users(it).ok()),
@@ -78,7 +79,7 @@ impl Settings {
         }
     }
 
-    /// An unknown setting has its default.
+    /// Returns the policy, with the default for each unknown setting.
     fn policy(&self) -> Policy {
         Policy {
             super_users: self.super_users.clone().unwrap_or_default(),
@@ -110,7 +111,7 @@ impl Questions {
         Ok(Self { principals, host, operations, command })
     }
 
-    pub(super) async fn answer(&self, admin: &Admin, out: &mut dyn Output) -> Result<()> {
+    pub(super) async fn report(&self, admin: &Admin, out: &mut dyn Output) -> Result<()> {
         let of_cluster =
             AclFilter { resource_type: Some(ResourceType::Cluster), ..AclFilter::default() };
         let mut acls = BTreeSet::from_iter(admin.describe_acls(&of_cluster).await?);
@@ -188,7 +189,8 @@ impl Questions {
         unknowns
     }
 
-    /// Removes each Deny that applies, and then adds an Allow if one is still needed.
+    /// Returns the commands that would allow `action`. The commands remove each Deny ACL that
+    /// applies, and then add an Allow ACL if the action is still denied.
     fn commands(&self, action: Action<'_>, policy: &Policy, mut acls: AclSet) -> Vec<String> {
         let mut commands = Vec::new();
         loop {
@@ -239,7 +241,8 @@ impl Questions {
     }
 }
 
-/// Create on the cluster allows the creation of every topic, whatever the topic's ACLs say.
+/// Returns the action that decides whether `action` is allowed. A principal with Create on the
+/// cluster may create any topic, regardless of the topic's ACLs.
 fn deciding_action<'a>(action: Action<'a>, policy: &Policy, acls: &AclSet) -> Action<'a> {
     let on_cluster = Action { resource: Resource::Cluster, ..action };
     let creates_topic =
@@ -251,7 +254,7 @@ fn deciding_action<'a>(action: Action<'a>, policy: &Policy, acls: &AclSet) -> Ac
     }
 }
 
-/// An option and its value as they are typed in a shell, after a space.
+/// Formats an option and its value for a shell command, with a leading space.
 fn argument(option: &str, value: &str) -> String {
     format!(" --{option} {}", quote(value))
 }

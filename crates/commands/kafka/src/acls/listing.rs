@@ -1,4 +1,4 @@
-//! Patterns and entries as Kafka's tool prints them, and as JSON.
+//! Formats ACL patterns and entries as JSON, and as the text that Kafka's tool prints.
 
 use std::{fmt, io};
 
@@ -24,7 +24,6 @@ impl fmt::Display for Entry {
     }
 }
 
-/// An indented line for each entry.
 pub(super) fn lines<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String {
     entries.into_iter().map(|entry| format!("\t{entry}\n")).collect()
 }

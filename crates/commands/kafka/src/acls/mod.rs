@@ -1,7 +1,7 @@
-//! `klamm acls` (`kafka-acls`): adds, removes and lists ACLs. `--explain` is Klamm's own.
+//! `klamm acls` (`kafka-acls`): adds, removes and lists ACLs. Only Klamm has `--explain`.
 //!
-//! Departures from Kafka's tool: patterns and entries are sorted, and the answer to the question of
-//! `--remove` may come from a pipe.
+//! Unlike Kafka's tool, this tool sorts patterns and entries, and can read the confirmation for
+//! `--remove` from a pipe.
 //!
 //! Invariant: all arguments are checked before the tool connects.
 
@@ -34,7 +34,7 @@ use selection::{Pattern, Selection};
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; other failures are printed as Kafka's tool prints them.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
@@ -63,7 +63,7 @@ async fn act(selection: &Selection<'_>, out: &mut dyn Output) -> Result<()> {
     } else {
         let questions = explain::Questions::of(selection)?;
         let admin = connect(selection, "describeAcls").await?;
-        questions.answer(&admin, out).await
+        questions.report(&admin, out).await
     }
 }
 

@@ -1,6 +1,4 @@
-//! The resource patterns and the entries that the options select.
-//!
-//! Not the job of this module: the cluster, and output.
+//! Converts the command-line options into the resource patterns and ACL entries that they select.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -45,14 +43,14 @@ pub(super) struct Entry {
 
 pub(super) type EntriesByPattern = BTreeMap<Pattern, BTreeSet<Entry>>;
 
-/// The arguments of a call.
+/// The parsed command line.
 pub(super) struct Selection<'a> {
     pub(super) program: &'a str,
     pub(super) parsed: &'a Parsed,
 }
 
 impl Pattern {
-    /// The filter for all ACLs of the pattern.
+    /// Returns a filter that matches all ACLs of this pattern.
     pub(super) fn all_acls(&self) -> AclFilter {
         AclFilter {
             resource_type: Some(self.resource_type),
@@ -62,7 +60,7 @@ impl Pattern {
         }
     }
 
-    /// The filter for the ACLs of the pattern that have this entry.
+    /// Returns a filter that matches the ACLs of this pattern that have `entry`.
     pub(super) fn acls_with(&self, entry: &Entry) -> AclFilter {
         AclFilter {
             principal: Some(entry.principal.clone()),
@@ -73,7 +71,7 @@ impl Pattern {
         }
     }
 
-    /// The ACL with this entry; none if this is only a filter.
+    /// Combines this pattern and `entry` into an ACL. Returns `None` if this is only a filter.
     pub(super) fn bind(&self, entry: &Entry) -> Option<AclBinding> {
         let PatternFilter::Exact(pattern_type) = self.filter else { return None };
         let Entry { principal, host, operation, permission } = entry.clone();
@@ -89,7 +87,6 @@ impl Pattern {
     }
 }
 
-/// Separates an ACL into its pattern and its entry.
 pub(super) fn split(acl: AclBinding) -> (Pattern, Entry) {
     let AclBinding { resource_type, principal, host, operation, permission, .. } = acl;
     let filter = PatternFilter::Exact(acl.pattern_type);
@@ -97,7 +94,7 @@ pub(super) fn split(acl: AclBinding) -> (Pattern, Entry) {
     (pattern, Entry { principal, host, operation, permission })
 }
 
-/// The name of Kafka's constant.
+/// Returns the name of the matching constant in Kafka's `PatternType`.
 pub(super) const fn constant(filter: PatternFilter) -> &'static str {
     match filter {
         PatternFilter::Any => "ANY",
@@ -106,7 +103,6 @@ pub(super) const fn constant(filter: PatternFilter) -> &'static str {
     }
 }
 
-/// The option that selects resources of this type.
 pub(super) const fn resource_option(resource_type: ResourceType) -> &'static str {
     match resource_type {
         ResourceType::Topic => "topic",
@@ -118,7 +114,7 @@ pub(super) const fn resource_option(resource_type: ResourceType) -> &'static str
     }
 }
 
-/// The options for the principals and the hosts of entries with this permission.
+/// Returns the options that name the principals and the hosts of entries with `permission`.
 pub(super) const fn entry_options(permission: Permission) -> [&'static str; 2] {
     match permission {
         Permission::Allow => ["allow-principal", "allow-host"],
@@ -131,7 +127,7 @@ impl Selection<'_> {
         &self.parsed.values
     }
 
-    /// An error that is printed with the help.
+    /// Fails with a usage error, which is printed together with the help.
     pub(super) fn refuse<T>(&self, message: &str) -> Result<T> {
         Err(TOOL.refusal(self.program, message).into())
     }
@@ -143,8 +139,9 @@ impl Selection<'_> {
         Ok(found.ok_or_else(|| Exception::illegal_argument(message))?)
     }
 
-    /// The patterns of all resource options. As in Kafka, only a literal one names the cluster.
-    /// A prefixed ACL of the cluster, which the API can create, can be removed as well.
+    /// Returns the patterns of all resource options. As in Kafka, `--cluster` is ignored unless the
+    /// pattern type is literal. The exception is that `--remove` also accepts the prefixed type,
+    /// because the API can create a prefixed ACL for the cluster.
     pub(super) fn patterns(&self) -> Result<BTreeSet<Pattern>> {
         let filter = self.pattern_filter()?;
         let removes_prefix =
@@ -164,7 +161,7 @@ impl Selection<'_> {
         Ok(patterns)
     }
 
-    /// The values of an option for principals. `--principal` may have none.
+    /// Parses the principals in `option`. Only `--principal` may be given without a value.
     pub(super) fn principals(&self, option: &str) -> Result<BTreeSet<Principal>> {
         let given = self.values().all(option).filter(|it| option != "principal" || !it.is_empty());
         let principals = given.map(str::trim).map(|text| {
@@ -176,7 +173,8 @@ impl Selection<'_> {
         principals.collect()
     }
 
-    /// The operations on each pattern: those of `--producer` and `--consumer`, or `--operation`.
+    /// Returns the operations for each pattern, from `--producer` and `--consumer` or from
+    /// `--operation`.
     pub(super) fn operations(&self) -> Result<BTreeMap<Pattern, BTreeSet<Operation>>> {
         let patterns = self.patterns()?;
         if patterns.is_empty() {
@@ -222,7 +220,8 @@ impl Selection<'_> {
             return Ok([Operation::All].into());
         }
         let supported = [resource_type.operations(), &[Operation::All]].concat();
-        let parse = |name: &str| Operation::parse(name.trim()).filter(|it| supported.contains(it));
+        let parse =
+            |name: &str| Operation::parse(name.trim()).filter(|known| supported.contains(known));
         let operations: Option<_> = self.values().all("operation").map(parse).collect();
         operations.map(Ok).unwrap_or_else(|| {
             let names: Vec<_> = supported.iter().map(|operation| operation.constant()).collect();
@@ -231,7 +230,7 @@ impl Selection<'_> {
         })
     }
 
-    /// The entries for each pattern; none if no principal is given.
+    /// Returns the entries for each pattern. The sets are empty if no principal is given.
     pub(super) fn entries(&self) -> Result<EntriesByPattern> {
         let mut subjects = Vec::new();
         for &permission in Permission::VALUES {
@@ -256,7 +255,7 @@ impl Selection<'_> {
         Ok(entries.collect_map())
     }
 
-    /// The entries of `--add`.
+    /// Returns the entries that `--add` should create.
     pub(super) fn new_entries(&self) -> Result<EntriesByPattern> {
         if let filter @ (PatternFilter::Any | PatternFilter::Match) = self.pattern_filter()? {
             let name = constant(filter);

@@ -1,4 +1,4 @@
-//! Arguments and explanations, without a cluster.
+//! Tests the arguments and the explanations of `klamm acls` without a cluster.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use terminal::words::split;
 use super::explain::{Explanation, Questions, Settings};
 use super::*;
 
-/// Reads a command line. The error is the first line of the message.
+/// Parses a command line and calls `read`. On failure, returns the first line of the message.
 fn select<T>(line: &str, read: impl FnOnce(&Selection<'_>) -> Result<T>) -> Result<T, String> {
     let (arguments, _) = split(&format!("--bootstrap-server a:1 {line} "));
     let parsed = TOOL.read_checked("acls", &arguments, options::check).map_err(anyhow::Error::from);
@@ -27,7 +27,7 @@ fn names(line: &str) -> Vec<String> {
     added(line).unwrap().iter().map(ToString::to_string).collect()
 }
 
-/// A key without a value is hidden.
+/// Builds the settings from configuration keys. A key without a value counts as sensitive.
 fn settings(keys: &[(&str, Option<&str>)]) -> Settings {
     let entries = keys.iter().map(|(name, value)| ConfigEntry {
         name: (*name).to_owned(),

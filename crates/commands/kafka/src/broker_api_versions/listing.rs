@@ -1,4 +1,4 @@
-//! The APIs of one broker, as text with a line for each and as JSON.
+//! Formats the APIs of one broker as JSON, or as text with one line per API.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -6,24 +6,24 @@ use std::ops::RangeInclusive;
 use protocol::{ApiKey, Collect};
 use terminal::json_line::{Object, array};
 
-/// An API that the broker serves, or one that brokers have and this one does not.
+/// An API and the versions that the broker serves. `served` is `None` if the broker lacks the API.
 #[derive(Debug)]
 pub(super) struct Api {
     id: i16,
     served: Option<RangeInclusive<i16>>,
 }
 
-/// The version to use for an API, or why there is none.
+/// The version to use for an API, or the reason why no version is usable.
 enum Use {
-    /// The highest version that both sides know.
+    /// The highest version that both this tool and the broker support.
     Usable(i16),
     TooNew,
     TooOld,
-    /// An API that is unknown here.
+    /// This tool does not know the API.
     Unknown,
 }
 
-/// The APIs in the order of their ids.
+/// Returns the served APIs together with all known broker APIs, sorted by id.
 pub(super) fn apis(served: &BTreeMap<i16, RangeInclusive<i16>>) -> Vec<Api> {
     let known = ApiKey::ALL.iter().filter(|key| key.is_served_by_broker());
     let mut apis: BTreeMap<i16, _> = known.map(|key| (key.id(), None)).collect_map();
@@ -33,13 +33,11 @@ pub(super) fn apis(served: &BTreeMap<i16, RangeInclusive<i16>>) -> Vec<Api> {
     apis.map(|(id, served)| Api { id, served }).collect()
 }
 
-/// The list in parentheses.
 pub(super) fn text(apis: &[Api]) -> String {
     let lines: Vec<String> = apis.iter().map(Api::line).collect();
     format!("(\n\t{}\n)", lines.join(",\n\t"))
 }
 
-/// An array with an object for each API.
 pub(super) fn json(apis: &[Api]) -> String {
     array(apis.iter().map(|api| api.object().finish()))
 }
@@ -79,9 +77,8 @@ impl Api {
         ApiKey::from_id(self.id).map(ApiKey::name)
     }
 
-    /// The highest version that both sides know, or why there is none.
     fn usable(&self, served: &RangeInclusive<i16>) -> Use {
-        // Kafka's tool has no legacy versions.
+        // Kafka's tool does not support the versions that Kafka 4.0 removed, so they do not count.
         let known = ApiKey::from_id(self.id);
         let known = known.map(|key| *key.stable_versions().start()..=*key.versions().end());
         match known {

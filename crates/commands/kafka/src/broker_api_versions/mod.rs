@@ -37,13 +37,13 @@ pub const TOOL: Tool = Tool {
 
 const CLIENT_ID: &str = "admin-1";
 
-/// The default of Kafka's tool.
+/// The default request timeout of Kafka's tool.
 const REQUEST_TIMEOUT_MS: &str = "5000";
 
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong or nobody can be asked.
+/// Fails on invalid arguments or an I/O error. Other failures are printed to standard error.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -53,7 +53,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     target.properties.set_default("client.id", CLIENT_ID);
     target.properties.set_default("request.timeout.ms", REQUEST_TIMEOUT_MS);
     let outcome = runtime::run(async {
-        // As Kafka's tool, this one tries once.
+        // Like Kafka's tool, this tool tries to connect only once.
         let admin = Admin::new(&cluster::connect(&target).await?)?;
         cluster::warn_of_unknown(&target.properties);
         print_apis(&admin, out).await
@@ -64,7 +64,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 /// Prints the APIs of each node, or the reason why it has not responded.
 ///
 /// # Errors
-/// When the nodes cannot be listed.
+/// Fails if the nodes cannot be listed, or if the output cannot be written.
 pub(crate) async fn print_apis(admin: &Admin, out: &mut dyn Output) -> Result<()> {
     for node in admin.describe_cluster().await?.nodes {
         let apis = apis_of(admin.cluster(), &node).await.map_err(|error| format!("{error:#}"));
@@ -86,7 +86,7 @@ async fn apis_of(cluster: &Cluster, node: &NodeDescription) -> Result<Vec<Api>> 
     Ok(listing::apis(cluster.connection_to(&address, Purpose::CONTROL).await?.api_versions()))
 }
 
-/// A broker with its APIs, or the reason why it has not answered.
+/// Returns a broker as JSON, with its APIs or with the reason why it has not responded.
 fn object(broker: &NodeDescription, apis: &Result<Vec<Api>, String>) -> Object {
     let object = Object::new()
         .with("id", broker.id)
@@ -100,7 +100,7 @@ fn object(broker: &NodeDescription, apis: &Result<Vec<Api>, String>) -> Object {
     }
 }
 
-/// The name of a broker in Kafka's clients.
+/// Formats a broker in the same way as Kafka's clients do.
 fn name(broker: &NodeDescription) -> String {
     let rack = broker.rack.as_deref().unwrap_or("null");
     let NodeDescription { id, host, port, is_fenced, .. } = broker;

@@ -1,8 +1,8 @@
 //! `klamm client-metrics` (`kafka-client-metrics`): describes and changes the subscriptions that
 //! decide which metrics clients push to brokers, and how often (KIP-714).
 //!
-//! Departure from Kafka's tool: subscriptions and their settings come in the order of their names,
-//! where Kafka's tool has no fixed order in part.
+//! This tool sorts subscriptions and their settings by name. In Kafka's tool, the order is partly
+//! unspecified.
 
 mod options;
 mod subscription;
@@ -31,7 +31,7 @@ use subscription::Subscription;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
@@ -75,8 +75,8 @@ fn act(parsed: &Parsed, action: Action, out: &mut dyn Output) -> Result<()> {
                 Ok(writeln!(out, "Altered client metrics config for {name}.")?)
             }
             Action::Delete(name) => {
-                let there = describe(&cluster, name.clone()).await?.settings.into_iter();
-                let deleted = there.map(|(key, _)| ConfigOp::delete(key)).collect();
+                let existing = describe(&cluster, name.clone()).await?.settings.into_iter();
+                let deleted = existing.map(|(key, _)| ConfigOp::delete(key)).collect();
                 alter(&cluster, &name, deleted).await?;
                 Ok(writeln!(out, "Deleted client metrics config for {name}.")?)
             }

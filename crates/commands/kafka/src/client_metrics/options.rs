@@ -1,4 +1,4 @@
-//! The options of the tool, and the checks which of them exclude each other.
+//! Defines the options of `klamm client-metrics`, and checks their combinations.
 
 use anyhow::Result;
 use client::admin::ConfigOp;
@@ -40,20 +40,19 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// The action of a call.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
-    /// Changes the subscription of this name, or creates one with a new name.
+    /// Changes the named subscription. Without a name, creates a subscription with a random name.
     Alter(Option<String>, Vec<ConfigOp>),
     Delete(String),
-    /// Shows the subscription of this name, or all.
+    /// Shows the named subscription, or all subscriptions.
     Describe(Option<String>),
     List,
 }
 
 const ACTIONS: [&str; 4] = ["alter", "delete", "describe", "list"];
 
-/// The settings of a subscription: options and their keys on the wire.
+/// The option and the configuration key of each setting of a subscription.
 const SETTINGS: [(&str, &str); 3] =
     [("interval", "interval.ms"), ("metrics", "metrics"), ("match", "match")];
 
@@ -63,7 +62,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
         return Err(format!("Command must include exactly one action: {actions}."));
     }
     if !values.provides("bootstrap-server") {
-        // `Action::of` refuses this without the help.
+        // `Action::of` reports the missing option, because that error is printed without the help.
         return Ok(());
     }
     let changes = ["generate-name", "interval", "match", "metrics"];
@@ -74,10 +73,10 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
 }
 
 impl Action {
-    /// The action that the arguments ask for.
+    /// Returns the action that the arguments select.
     ///
     /// # Errors
-    /// When they do not say with which subscription, or the interval is no number.
+    /// Fails if the server or a required name is missing, or if the interval is not an integer.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let has = |option| parsed.values.has(option);
         if !parsed.values.provides("bootstrap-server") {
@@ -102,7 +101,7 @@ impl Action {
         })
     }
 
-    /// The first request of Kafka's tool.
+    /// Returns the name of the first request that Kafka's tool sends for this action.
     pub(super) const fn first_call(&self) -> &'static str {
         match self {
             Self::Alter(..) => "incrementalAlterConfigs",
@@ -112,7 +111,7 @@ impl Action {
     }
 }
 
-/// The settings to change, and those to remove.
+/// Returns a change for each given setting. An empty value deletes the setting.
 fn changes(parsed: &Parsed) -> Result<Vec<ConfigOp>> {
     let interval = parsed.single("interval")?.unwrap_or_default();
     if !interval.is_empty() && interval.parse::<i32>().is_err() {

@@ -1,21 +1,19 @@
-//! A subscription to metrics, as text and as JSON.
+//! Formats a client metrics subscription as text and as JSON.
 
 use terminal::json_line::Object;
 
-/// A subscription: its name, metrics, interval and matching clients.
+/// A subscription. Its settings are the metrics, the push interval and the clients to match.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Subscription {
     pub(super) name: String,
     pub(super) settings: Vec<(String, String)>,
 }
 
-/// An object with the name of a subscription.
 pub(super) fn name_object(name: &str) -> Object {
     Object::new().with("clientMetrics", name)
 }
 
 impl Subscription {
-    /// The name, with the settings as one object.
     pub(super) fn object(&self) -> Object {
         let settings = self.settings.iter();
         let settings = settings
@@ -23,7 +21,6 @@ impl Subscription {
         name_object(&self.name).with_json("configs", &settings.finish())
     }
 
-    /// A heading, and a line for each setting.
     pub(super) fn text(&self) -> String {
         let mut text = format!("Client metrics configs for {} are:\n", self.name);
         for (name, value) in &self.settings {

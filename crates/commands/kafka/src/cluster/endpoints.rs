@@ -1,4 +1,4 @@
-//! The addresses of nodes.
+//! Builds the table of node addresses that `list-endpoints` prints.
 
 use client::admin::NodeDescription;
 use terminal::Style;
@@ -8,11 +8,11 @@ const fn endpoint_type(is_controller: bool) -> &'static str {
     if is_controller { "controller" } else { "broker" }
 }
 
-/// The widths of the columns for hosts and racks where there are none.
+/// The widths of the host and rack columns if no node has a value for the column.
 const HOST_WIDTH: usize = 100;
 const RACK_WIDTH: usize = 10;
 
-/// A row for each node. Only brokers can be fenced.
+/// Returns a row for each node. Controllers cannot be fenced, so their text has no STATE column.
 pub(super) fn table(endpoints: &[NodeDescription], is_controllers: bool) -> Table {
     let hosts = endpoints.iter().map(|endpoint| endpoint.host.len());
     let racks = endpoints.iter().filter_map(|endpoint| endpoint.rack.as_ref());

@@ -104,12 +104,12 @@ const COMMAND_CONFIG: OptionSpec =
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.parse(&call.program, &call.arguments);
     let (subcommand, values) = match parsed.map_err(|error| name_others(call, error))? {
         Parsed::Run { subcommand, values } => (subcommand, values),
-        // Kafka's tool ends with 1 after its help.
+        // Kafka's tool exits with status 1 after it prints the help.
         Parsed::Help(text) => {
             write!(out, "{text}")?;
             return Ok(ExitCode::FAILURE);
@@ -135,11 +135,12 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     outcome::report_outcome(outcome, outcome::message_of)
 }
 
-/// Adds where the commands on clusters of this machine are, if none of this tool was typed. By the
-/// name of Kafka's tool there are no others.
+/// `klamm cluster` also has subcommands that are not part of this tool, such as `start`. Adds a
+/// hint about them to `error`, unless the user named a subcommand of this tool or ran
+/// `kafka-cluster`, which has no other subcommands.
 fn name_others(call: &Call, mut error: UsageError) -> UsageError {
     let first = call.arguments.first();
-    let is_own = |first: &String| TOOL.subcommands.iter().any(|it| it.name.starts_with(first));
+    let is_own = |first: &String| TOOL.subcommands.iter().any(|own| own.name.starts_with(first));
     if call.program != "kafka-cluster" && !first.is_some_and(is_own) {
         let others = "; `klamm help cluster` also lists health, start, stop and others";
         error.message.push_str(others);
@@ -178,7 +179,7 @@ async fn unregister(
 ) -> Result<()> {
     let first = FirstCall::new("unregisterBroker");
     let admin = cluster::admin_with_controller(target, first).await?;
-    // Controllers do not list partitions.
+    // Controllers do not list partitions, so the check requires a connection to a broker.
     if !target.names_controllers() {
         confirm(sole_replicas::risk(admin.cluster(), target, broker_id).await.as_slice(), values)?;
     }

@@ -1,4 +1,4 @@
-//! The warning before a broker is unregistered that has the only in-sync replica of a partition.
+//! Warns before the user unregisters a broker that has the only in-sync replica of a partition.
 
 use anyhow::{Context, Result};
 use client::Cluster;
@@ -8,7 +8,8 @@ use inspection::{SILENCE, Topology};
 use target::Target;
 use terminal::measures::count_of;
 
-/// The risk of unregistering a broker; none if there is none, or if it cannot be determined.
+/// Describes the risk of unregistering broker `id`. Returns `None` if there is no risk, or if the
+/// state of the partitions cannot be read.
 pub(super) async fn risk(cluster: &Cluster, target: &Target, id: i32) -> Option<String> {
     let risk = risk_in(&topology(cluster).await.ok()?, id)?;
     Some(format!(

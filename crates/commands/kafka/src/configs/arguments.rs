@@ -1,4 +1,4 @@
-//! The arguments of `klamm configs`, checked in the order and words of Kafka's tool.
+//! Validates the arguments of `klamm configs`, in the order and with the messages of Kafka's tool.
 
 #[cfg(test)]
 mod tests;
@@ -12,27 +12,27 @@ use super::entities::{Entities, EntityType};
 use super::options::TOOL;
 use crate::refusal;
 
-/// An action and the entities that it is for.
+/// An action and the entities to which the action applies.
 #[derive(Debug)]
 pub(super) struct Arguments {
     pub(super) entities: Entities,
     pub(super) action: Action,
 }
 
-/// The action of a call.
 #[derive(Debug)]
 pub(super) enum Action {
-    /// Shows what is set explicitly, or `all` values.
+    /// Shows the values that are set explicitly, or all values if `all` is true.
     Describe { all: bool },
-    /// Changes values.
+    /// Sets and deletes values.
     Alter(Changes),
 }
 
-/// Reads the arguments. Most combinations are checked by [`Arguments::of`]: Kafka's tool refuses
-/// them without its help.
+/// Parses the arguments. [`Arguments::of`] checks most combinations later, because Kafka's tool
+/// reports those errors without printing its help.
 ///
 /// # Errors
-/// When they are not arguments of this tool.
+/// Fails on an unknown option, on an option that conflicts with the action, or unless exactly one
+/// action is given.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
     TOOL.read_checked(program, arguments, |values| {
         if values.has("alter") == values.has("describe") {
@@ -43,10 +43,10 @@ pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageE
 }
 
 impl Arguments {
-    /// Checks the combination of arguments.
+    /// Checks the combination of arguments, and returns the action with its entities.
     ///
     /// # Errors
-    /// When they do not go together.
+    /// Fails if the arguments conflict, or are incomplete or malformed.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let has = |option: &str| parsed.values.has(option);
         let (server, controller) =
@@ -79,7 +79,7 @@ impl Arguments {
         Ok(Self { entities, action })
     }
 
-    /// The first request of Kafka's tool.
+    /// Returns the name of the first request that Kafka's tool sends for these arguments.
     pub(super) fn first_call(&self) -> &'static str {
         match (&self.action, self.entities.first_type()) {
             (_, EntityType::User | EntityType::Client | EntityType::Ip) => "describeClientQuotas",

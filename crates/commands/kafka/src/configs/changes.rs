@@ -1,4 +1,4 @@
-//! Changes of a configuration: values to set, and names to remove.
+//! Parses the changes to a configuration: the values to set and the keys to delete.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,6 @@ use terminal::arguments::jopt::Parsed;
 
 use crate::support::single_value::SingleValue;
 
-/// Changes of a configuration.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Changes {
     pub(super) set: BTreeMap<String, String>,
@@ -17,10 +16,10 @@ pub(super) struct Changes {
 }
 
 impl Changes {
-    /// Reads them from the arguments, and from the file that they name.
+    /// Reads the changes from the arguments, and from the file in `--add-config-file`.
     ///
     /// # Errors
-    /// When the file cannot be read, or they are no pairs of names and values.
+    /// Fails if the file cannot be read, a pair is malformed, or a key has an invalid character.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let mut set = match parsed.single("add-config-file")? {
             Some(file) => cluster::file(file)?,
@@ -38,17 +37,17 @@ impl Changes {
         Ok(Self { set, delete: deleted.map(|name| name.trim().to_owned()).collect() })
     }
 
-    /// All names in it, those to be set first.
+    /// Returns the keys to set, followed by the keys to delete.
     pub(super) fn names(&self) -> impl Iterator<Item = &str> {
         let set = self.set.keys();
         set.chain(&self.delete).map(String::as_str)
     }
 }
 
-/// `a=1,b=[2,3]`; brackets group values with commas, or with signs of equality, in them.
+/// Parses text such as `a=1,b=[2,3]`. Brackets enclose a value that has commas or equals signs.
 fn pairs(text: &str) -> Result<BTreeMap<String, String>, Exception> {
     let mut pieces = split(text, ',');
-    // As Java's split, it drops empty pieces at the end, but not the only one.
+    // Like Java's `split`, drop trailing empty pieces, but keep at least one piece.
     while pieces.len() > 1 && pieces.last().is_some_and(|piece| piece.is_empty()) {
         pieces.pop();
     }
@@ -72,19 +71,19 @@ fn split(text: &str, separator: char) -> Vec<&str> {
     let mut pieces = Vec::new();
     let mut begin = 0;
     for (position, _) in text.match_indices(separator) {
-        let behind = position + separator.len_utf8();
+        let after = position + separator.len_utf8();
         let is_open =
-            text[behind..].split_once(']').is_some_and(|(inside, _)| !inside.contains('['));
+            text[after..].split_once(']').is_some_and(|(inside, _)| !inside.contains('['));
         if !is_open {
             pieces.push(&text[begin..position]);
-            begin = behind;
+            begin = after;
         }
     }
     pieces.push(&text[begin..]);
     pieces
 }
 
-/// Kafka's rule, except that the name of a logger, such as `broker::controller`, may contain `::`.
+/// Applies Kafka's rule for keys, but also allows `::` for loggers such as `broker::controller`.
 fn is_name(name: &str) -> bool {
     let allowed = |each: char| each.is_ascii_alphanumeric() || "$._-".contains(each);
     name.split("::").flat_map(str::chars).all(allowed)

@@ -1,4 +1,5 @@
-//! SCRAM credentials of users (KIP-554). Passwords are salted here, so that brokers never see them.
+//! Describes and changes the SCRAM credentials of users (KIP-554). The tool salts and hashes each
+//! password itself, so brokers never see a password.
 
 use std::num::NonZeroU32;
 
@@ -16,15 +17,15 @@ use crate::support::json_fields::JsonFields;
 
 const ITERATION_COUNT_MIN: u32 = 4096;
 
-/// Whether a configuration of this name is a credential.
+/// Returns whether `name` is a SCRAM mechanism, which is the configuration key of a credential.
 pub(super) fn is_mechanism(name: &str) -> bool {
     ScramMechanism::from_name(name).is_some()
 }
 
-/// Describes the credentials of these users, or of all if none is named.
+/// Prints the credentials of `users`, or of all users if the list is empty.
 ///
 /// # Errors
-/// When the cluster refuses altogether; what is refused for one user is printed.
+/// Fails if the whole request fails. An error for a single user is printed instead.
 pub(super) async fn describe(
     cluster: &Administration,
     users: &[String],
@@ -49,7 +50,7 @@ pub(super) async fn describe(
             }
             Err(error) => {
                 let exception = Exception::from(&error);
-                // A user without credentials has nothing to show.
+                // This error only means that the user has no credentials, so it is not printed.
                 if exception.class == "ResourceNotFoundException" {
                     continue;
                 }
@@ -69,7 +70,7 @@ pub(super) async fn describe(
 /// Changes the credentials of a user.
 ///
 /// # Errors
-/// When one is not well-formed, or the cluster refuses.
+/// Fails if a credential is malformed, or if the cluster rejects the change.
 pub(super) async fn alter(cluster: &Administration, user: &str, changes: Changes) -> Result<()> {
     let deleted = changes.delete.iter().filter_map(|name| ScramMechanism::from_name(name));
     let mut credentials: Vec<_> =
@@ -88,15 +89,15 @@ pub(super) async fn alter(cluster: &Administration, user: &str, changes: Changes
     first_failure(cluster.admin.alter_user_scram_credentials(&credentials).await)
 }
 
-/// Reads `iterations=8192,password=...` or the password alone. Without iterations, or with -1,
-/// there is a default.
+/// Parses `iterations=8192,password=...` or `password=...`. If the iteration count is missing or
+/// -1, the minimum count is used.
 fn iterations_and_password(
     mechanism: ScramMechanism,
     value: &str,
 ) -> Result<(NonZeroU32, &str), Exception> {
     let name = mechanism.name();
     let malformed = || {
-        // Kafka's tool prints the value here, which may be the password.
+        // Unlike Kafka's tool, omit the value from the message, because it may be the password.
         let name = name.replace('-', "_");
         Exception::illegal_argument(format!("Invalid credential property {name}"))
     };

@@ -1,7 +1,7 @@
-//! Entities that have a configuration: their types and names.
+//! Parses the types and names of the entities whose configuration is described or changed.
 //!
-//! They are given by `--entity-type` and `--entity-name`, or by one option each. An empty name is
-//! the default of its type.
+//! The user selects an entity with `--entity-type` and `--entity-name`, or with a specific option
+//! such as `--topic`. An empty name stands for the default entity of its type.
 
 use std::fmt;
 
@@ -14,7 +14,6 @@ use terminal::measures::join;
 use crate::refusal;
 use crate::support::single_value::SingleValue;
 
-/// A type of entities.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum EntityType {
     Topic,
@@ -27,10 +26,10 @@ pub(super) enum EntityType {
     Group,
 }
 
-/// Types and names as they were given; there may be fewer names than types.
+/// The entity types and names from the command line. There may be fewer names than types.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Entities {
-    /// At least one; there are several for quotas of users and clients.
+    /// Never empty. There are two types only for a quota of a user and a client together.
     pub(super) types: Vec<EntityType>,
     pub(super) names: Vec<String>,
 }
@@ -80,7 +79,7 @@ impl EntityType {
         &plural[..plural.len().saturating_sub(1)]
     }
 
-    /// The entity of this name as JSON: one field, which is null for the default of the type.
+    /// Returns the entity as a JSON object with one field, which is null for the default entity.
     pub(super) fn object(self, name: &str) -> Object {
         let field = match self {
             Self::Topic => "topic",
@@ -114,10 +113,10 @@ impl fmt::Display for EntityType {
 }
 
 impl Entities {
-    /// Reads them from the arguments, in Kafka's order.
+    /// Reads the entities from the arguments, in the same order as Kafka's tool.
     ///
     /// # Errors
-    /// When a type is unknown, or they do not go together.
+    /// Fails if a type is missing, unknown or repeated, or if the options conflict.
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Exception> {
         let values = &parsed.values;
         let naming = NAMING.iter().filter(|(option, _)| values.has(option));
@@ -154,12 +153,12 @@ impl Entities {
         self.types[0]
     }
 
-    /// Whether a single entity is named.
+    /// Returns whether any name selects a specific entity instead of the default entity.
     pub(super) fn has_name(&self) -> bool {
         self.names.iter().any(|name| !name.is_empty())
     }
 
-    /// Whether the default of a type is selected.
+    /// Returns whether any name selects the default entity of its type.
     pub(super) fn has_default(&self) -> bool {
         self.names.iter().any(String::is_empty)
     }
@@ -169,15 +168,15 @@ impl Entities {
         self.types.iter().any(|each| each.has_defaults())
     }
 
-    /// The types as messages list them.
+    /// Formats the types as a list for error messages.
     pub(super) fn type_list(&self) -> String {
         join(&self.types)
     }
 
-    /// Checks that brokers are numbers and that addresses can be resolved.
+    /// Checks the names of brokers and of IP addresses.
     ///
     /// # Errors
-    /// When one is not so.
+    /// Fails if a broker id is not an integer, or if an address cannot be resolved.
     pub(super) fn check_names(&self) -> Result<(), Exception> {
         let first = self.first_type();
         for name in self.names.iter().filter(|name| !name.is_empty()) {

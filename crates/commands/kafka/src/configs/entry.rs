@@ -1,9 +1,9 @@
-//! One value of a configuration, as a line of text or as JSON.
+//! Formats one configuration entry as a line of text or as JSON.
 
 use client::admin::{ConfigEntry, ConfigSynonym};
 use terminal::json_line::{Object, array};
 
-/// The value as an object; `entity` is its entity as JSON.
+/// Returns the entry as a JSON object. `entity` is the JSON of the entity that has the entry.
 pub(super) fn object(entity: &str, setting: &ConfigEntry) -> Object {
     let synonyms = setting.synonyms.iter().map(|synonym| {
         let object = Object::new().with("name", synonym.name.as_str());
@@ -19,7 +19,6 @@ pub(super) fn object(entity: &str, setting: &ConfigEntry) -> Object {
         .with_json("synonyms", &array(synonyms))
 }
 
-/// The line of a value, indented.
 pub(super) fn line(setting: &ConfigEntry) -> String {
     let synonyms: Vec<_> = setting.synonyms.iter().map(synonym_text).collect();
     format!(

@@ -1,8 +1,8 @@
-//! `klamm configs` (`kafka-configs`): describes and changes configurations of topics, brokers,
-//! groups and client metrics, levels of loggers, quotas and SCRAM credentials.
+//! `klamm configs` (`kafka-configs`): describes and changes the configurations of topics, brokers,
+//! groups and client metrics, as well as log levels, quotas and SCRAM credentials.
 //!
-//! Departures from Kafka's tool: entities and quotas are listed in the order of their names, where
-//! Kafka's tool has no fixed order; an error message repeats the arguments without secrets.
+//! Unlike Kafka's tool, this tool sorts entities and quotas by name, and hides secrets when an
+//! error message repeats the arguments.
 
 mod arguments;
 mod changes;
@@ -40,7 +40,7 @@ pub use options::TOOL;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails on invalid arguments or a broken pipe. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = arguments::read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -49,7 +49,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Err(error) = execute(&parsed, out) else {
         return Ok(ExitCode::SUCCESS);
     };
-    // Messages about arguments are printed without the command line.
+    // Only an error in the arguments has a qualified class name. Such an error is printed without
+    // the command line.
     let is_own = |exception: &Exception| exception.class.contains('.');
     if error.downcast_ref().is_some_and(is_own) || is_io_error(&error, io::ErrorKind::BrokenPipe) {
         return Err(error);
@@ -139,7 +140,7 @@ fn completion_message(entities: &Entities) -> String {
     }
 }
 
-/// The arguments for messages, without values that may be passwords.
+/// Returns the arguments for an error message, and hides each argument that may contain a secret.
 fn without_secrets(arguments: &[String]) -> Vec<&str> {
     let mut shown: Vec<&str> = Vec::new();
     for argument in arguments {

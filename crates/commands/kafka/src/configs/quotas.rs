@@ -1,4 +1,4 @@
-//! Quotas of users, clients and addresses (KIP-546, KIP-612).
+//! Describes and changes the quotas of users, clients and IP addresses (KIP-546, KIP-612).
 
 #[cfg(test)]
 mod tests;
@@ -20,14 +20,14 @@ use super::credentials::is_mechanism;
 use super::entities::{Entities, EntityType};
 use crate::refusal;
 
-/// The quotas of users and clients.
+/// The quota keys of users and clients.
 const OF_CLIENTS: [&str; 4] =
     ["producer_byte_rate", "consumer_byte_rate", "request_percentage", "controller_mutation_rate"];
 
-/// The quotas of addresses.
+/// The quota keys of IP addresses.
 const OF_ADDRESSES: [&str; 1] = ["connection_creation_rate"];
 
-/// The parts of an entity: their names on the wire, in text and in JSON.
+/// The names of each part of a quota entity in the protocol, in text output and in JSON output.
 const PARTS: [(&str, &str, &str); 3] = [
     ("user", "user-principal", "user"),
     ("client-id", "client-id", "clientId"),
@@ -36,10 +36,10 @@ const PARTS: [(&str, &str, &str); 3] = [
 
 type Quotas = BTreeMap<ClientQuotaEntity, BTreeMap<String, f64>>;
 
-/// Describes the quotas of the entities that have some.
+/// Prints the quotas of the selected entities. Entities without quotas are omitted.
 ///
 /// # Errors
-/// When there are more names than types, or the cluster refuses.
+/// Fails if there are more names than types, or if the cluster rejects the request.
 pub(super) async fn describe(
     cluster: &Administration,
     entities: &Entities,
@@ -51,19 +51,19 @@ pub(super) async fn describe(
     Ok(())
 }
 
-/// Changes the quotas of one entity. Only quotas that are set can be deleted.
+/// Changes the quotas of one entity.
 ///
 /// # Errors
-/// When it is not, or a value is no number, or the cluster refuses.
+/// Fails if a quota to delete is not set, a value is not a number, or a request fails.
 pub(super) async fn alter(
     cluster: &Administration,
     entities: &Entities,
     changes: Changes,
 ) -> Result<()> {
-    let there = quotas(cluster, entities).await?;
-    let there = there.into_values().next().unwrap_or_default();
+    let existing = quotas(cluster, entities).await?;
+    let existing = existing.into_values().next().unwrap_or_default();
     let deleted = changes.delete.iter().map(String::as_str);
-    let missing: Vec<_> = deleted.filter(|name| !there.contains_key(*name)).collect();
+    let missing: Vec<_> = deleted.filter(|name| !existing.contains_key(*name)).collect();
     if !missing.is_empty() {
         return refusal(format!("Invalid config(s): {}", missing.join(",")));
     }
@@ -77,10 +77,10 @@ pub(super) async fn alter(
     first_failure(cluster.admin.alter_client_quotas(&changes).await)
 }
 
-/// Checks changes for users and clients. Returns whether they are quotas, and not credentials.
+/// Checks changes for users and clients. Returns true for quotas, and false for credentials.
 ///
 /// # Errors
-/// When they are of both, or of something else.
+/// Fails if the changes mix quotas and credentials, or have a key that the entity cannot have.
 pub(super) fn check_of_clients(entities: &Entities, changes: &Changes) -> Result<bool, Exception> {
     let is_quota = |name: &str| OF_CLIENTS.contains(&name);
     let is_of_users = entities.types == [EntityType::User];
@@ -125,10 +125,10 @@ pub(super) fn check_of_clients(entities: &Entities, changes: &Changes) -> Result
     Ok(has_quotas)
 }
 
-/// Checks changes for addresses.
+/// Checks changes for IP addresses.
 ///
 /// # Errors
-/// When they are of something else than their quota.
+/// Fails on any key other than `connection_creation_rate`.
 pub(super) fn check_of_addresses(changes: &Changes) -> Result<(), Exception> {
     let unknown = changes.names().filter(|name| !OF_ADDRESSES.contains(name));
     let unknown: Vec<_> = unknown.collect();
@@ -180,7 +180,6 @@ fn part_of(entity_type: EntityType) -> Result<&'static str, Exception> {
     }
 }
 
-/// An object for each quota.
 fn objects(
     entity: &ClientQuotaEntity,
     quotas: &BTreeMap<String, f64>,
@@ -188,7 +187,7 @@ fn objects(
     let parts = PARTS.iter();
     let parts = parts.filter_map(|(part, _, called)| Some((called, entity.0.get(*part)?)));
     let entity = parts.fold(Object::new(), |entity, (called, name)| {
-        // Null is the default.
+        // A null name stands for the default entity.
         entity.with(called, name.as_deref())
     });
     let entity = entity.finish();

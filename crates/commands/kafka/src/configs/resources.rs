@@ -1,5 +1,5 @@
-//! Configurations of topics, brokers, their loggers, groups and client metrics, which are described
-//! and changed value by value.
+//! Describes and incrementally changes the configurations of topics, brokers, broker loggers,
+//! groups and client metrics.
 
 use std::collections::BTreeSet;
 
@@ -17,10 +17,11 @@ use super::changes::Changes;
 use super::entities::EntityType;
 use super::entry;
 
-/// Describes one entity or all of its type: the values that are set for them, or all values.
+/// Prints the configuration of the named entity, or of all entities of the type. Unless `all` is
+/// true, only the values that are set on the entity itself are printed.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if a request fails.
 pub(super) async fn describe(
     cluster: &Administration,
     entity_type: EntityType,
@@ -59,10 +60,10 @@ pub(super) async fn describe(
     Ok(())
 }
 
-/// Changes the configuration of an entity; an empty name is the default of brokers.
+/// Changes the configuration of an entity. An empty name selects the default for all brokers.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects the change.
 pub(super) async fn alter(
     cluster: &Administration,
     entity_type: EntityType,
@@ -77,20 +78,20 @@ pub(super) async fn alter(
     cluster.configure([(resource, operations)]).await
 }
 
-/// Changes the levels of loggers, which must exist on the broker.
+/// Changes the levels of a broker's loggers.
 ///
 /// # Errors
-/// When it has not, or refuses.
+/// Fails if a logger does not exist on the broker, or if the broker rejects the change.
 pub(super) async fn alter_loggers(
     cluster: &Administration,
     broker: &str,
     changes: Changes,
 ) -> Result<()> {
-    let there = cluster.settings(resource(EntityType::BrokerLogger, broker)?, false).await?;
-    let there = there.into_iter().map(|entry| entry.name).collect_set();
+    let loggers = cluster.settings(resource(EntityType::BrokerLogger, broker)?, false).await?;
+    let loggers = loggers.into_iter().map(|entry| entry.name).collect_set();
     let deleted = changes.delete.iter();
     let missing = deleted.chain(changes.set.keys());
-    let missing: Vec<_> = missing.filter(|name| !there.contains(*name)).collect();
+    let missing: Vec<_> = missing.filter(|name| !loggers.contains(*name)).collect();
     if !missing.is_empty() {
         let message = format!("Invalid broker logger(s): {}", join(missing));
         return Err(Exception::illegal_argument(message).into());
@@ -110,7 +111,7 @@ async fn exists(cluster: &Administration, entity_type: EntityType, name: &str) -
         }
         EntityType::Group => {
             groups(cluster).await?.contains(name)
-                // Without a list of configured groups, any name may be one.
+                // If the configured groups cannot be listed, assume that the group exists.
                 || configured_groups(cluster).await?.is_none_or(|groups| groups.contains(name))
         }
         _ => cluster
@@ -146,7 +147,8 @@ async fn groups(cluster: &Administration) -> Result<BTreeSet<String>> {
     Ok(groups.into_iter().map(|group| group.group_id).collect_set())
 }
 
-/// Groups with a configuration; none if brokers do not support the request or refuse it (KIP-1142).
+/// Lists the groups that have a configuration (KIP-1142). Returns `None` if the brokers do not
+/// support the request, or if the user is not authorized.
 async fn configured_groups(cluster: &Administration) -> Result<Option<BTreeSet<String>>> {
     match cluster.configured_names(ConfigResourceType::Group).await {
         Ok(names) => Ok(Some(names.into_iter().collect_set())),
@@ -173,7 +175,8 @@ fn resource(entity_type: EntityType, name: &str) -> Result<ConfigResource> {
     })
 }
 
-/// The source of values that are set for the entity itself; none if all are (KIP-226).
+/// Returns the source of the values that are set on the entity itself (KIP-226). `None` means that
+/// all values belong to the entity, as for loggers.
 fn own_source(entity_type: EntityType, name: &str) -> Option<ConfigSource> {
     Some(match entity_type {
         EntityType::Topic => ConfigSource::DynamicTopic,

@@ -1,7 +1,5 @@
-//! The arguments of `klamm console-consumer`, and the properties of the consumer and the formatter
-//! that follow from them.
-//!
-//! Not the job of this module: reading records, printing them.
+//! Parses the arguments of `klamm console-consumer`, and derives the properties of the consumer and
+//! of the formatter from the arguments.
 
 use anyhow::{Result, bail};
 use client::Properties;
@@ -18,19 +16,19 @@ pub(super) struct Arguments {
     pub(super) source: Source,
     pub(super) consumer: Target,
     pub(super) formatter: Formatter,
-    /// None for no limit.
+    /// `None` means no limit.
     pub(super) message_count_max: Option<u64>,
     /// The longest wait for the next record.
     pub(super) timeout_ms: Option<u64>,
     /// Whether records that cannot be printed are skipped.
     pub(super) is_error_skipped: bool,
-    /// Whether a final line is printed, for which Kafka's system tests wait.
+    /// Whether to print `shutdown_complete` at the end, because Kafka's system tests wait for it.
     pub(super) is_systest: bool,
     /// Deprecation warnings for standard output.
     pub(super) warnings: Vec<String>,
 }
 
-/// Makes the error for invalid arguments from its message.
+/// A function that turns a message into a usage error.
 type Refuse<'a> = dyn Fn(String) -> anyhow::Error + 'a;
 
 /// The topics or the partition to read.
@@ -46,16 +44,16 @@ pub(super) enum Source {
     },
 }
 
-/// Reads the arguments behind `program`. `random` makes a name for the group if none is given.
-/// Returns none for `--version`.
+/// Parses the arguments that follow `program`. If no group is given, the group id is derived from
+/// `random`. Returns `None` for `--version`.
 ///
 /// # Errors
-/// When they are not arguments of this tool, or a file cannot be read.
+/// Fails if the arguments are invalid, or if a file cannot be read.
 pub(super) fn read(program: &str, arguments: &[String], random: u32) -> Result<Option<Arguments>> {
     read_with(&TOOL, Formatter::DEFAULT, program, arguments, random)
 }
 
-/// As [`read`], with `class` as the default formatter.
+/// Like [`read`], but with the options of `tool` and with `class` as the default formatter.
 pub(super) fn read_with(
     tool: &Tool,
     class: &str,
@@ -86,7 +84,7 @@ pub(super) fn read_with(
     }))
 }
 
-/// `--max-messages` and `--timeout-ms`; none for no limit.
+/// Returns the values of `--max-messages` and `--timeout-ms`. `None` means no limit.
 pub(super) fn limits(values: &Values) -> Result<(Option<u64>, Option<u64>), String> {
     let count = values.number::<i32>("max-messages")?.filter(|count| *count != -1);
     let timeout = values.number::<i64>("timeout-ms")?;
@@ -157,7 +155,7 @@ fn start(offset: &str) -> Result<SeekTo, String> {
     }
 }
 
-/// Warnings about deprecated options; an option together with its successor is refused.
+/// Returns a warning for each deprecated option. Fails if the option's replacement is given too.
 pub(super) fn deprecations(values: &Values, old_file_option: &str) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for (new, old) in [
@@ -178,7 +176,8 @@ pub(super) fn deprecations(values: &Values, old_file_option: &str) -> Result<Vec
     Ok(warnings)
 }
 
-/// The properties that the arguments give, and the group id, on which all must agree.
+/// Returns the consumer's properties and the group id. `--group`, the properties file and the
+/// command-line properties can each set the group id, and must agree on it.
 pub(super) fn given(
     values: &Values,
     old_file_option: &'static str,
@@ -219,7 +218,7 @@ fn consumer(values: &Values, source: &Source, random: u32, refuse: &Refuse<'_>) 
     consumer.set_default("client.id", "console-consumer");
     consumer.set_default("allow.auto.create.topics", "true");
     if matches!(source, Source::Included(_)) {
-        // New topics are found sooner than by Kafka's tool.
+        // A short metadata age makes this tool find new topics sooner than Kafka's tool does.
         consumer.set_default("metadata.max.age.ms", "5000");
     }
     match values.last("isolation-level") {
@@ -228,14 +227,14 @@ fn consumer(values: &Values, source: &Source, random: u32, refuse: &Refuse<'_>) 
     }
     match group {
         Some(group) => consumer.set("group.id", group),
-        // The group is new and will not be used again: commits are useless.
+        // A generated group is never used again, so committing its offsets would be useless.
         None => {
             consumer.set_default("enable.auto.commit", "false");
             if !is_partition {
                 let number = random % 100_000;
                 consumer.set("group.id", format!("console-consumer-{number}"));
-                // The only member can keep its partitions during a rebalance. Otherwise it would
-                // lose its uncommitted positions when topics or partitions are added.
+                // The cooperative assignor lets the only member keep its partitions. Otherwise, the
+                // member would lose its uncommitted positions when topics or partitions are added.
                 if consumer
                     .get("group.protocol")
                     .is_none_or(|it| it.eq_ignore_ascii_case("classic"))
@@ -250,7 +249,7 @@ fn consumer(values: &Values, source: &Source, random: u32, refuse: &Refuse<'_>) 
 
 const COOPERATIVE: &str = "org.apache.kafka.clients.consumer.CooperativeStickyAssignor";
 
-/// Sets the position of groups that have committed nothing.
+/// Sets `auto.offset.reset`, which decides where a group without committed offsets starts.
 fn reset(consumer: &mut Properties, is_from_beginning: bool) -> Result<()> {
     let name = "auto.offset.reset";
     let default = match is_from_beginning {

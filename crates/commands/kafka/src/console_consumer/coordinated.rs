@@ -1,4 +1,4 @@
-//! Formatters for the internal topics of coordinators, which print JSON.
+//! Formats the records of the coordinators' internal topics as JSON.
 
 use std::io::Write;
 
@@ -7,15 +7,15 @@ use client::ConsumerRecord;
 use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord};
 use protocol::json::Json;
 
-/// A formatter for the records of a coordinator, or for some types of them.
+/// A formatter for all or some of a coordinator's record types.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Coordinated {
     log: CoordinatorLog,
-    /// The numbers of the types; empty for all.
+    /// The record types to print. An empty list selects all types.
     types: &'static [i16],
 }
 
-/// Kafka's formatters, by the ends of their class names.
+/// Kafka's formatters, by their class names without `org.apache.kafka.tools.consumer.`.
 const COORDINATED: [(&str, Coordinated); 5] = [
     ("OffsetsMessageFormatter", Coordinated { log: CoordinatorLog::Group, types: &[0, 1] }),
     ("GroupMetadataMessageFormatter", Coordinated { log: CoordinatorLog::Group, types: &[2] }),
@@ -34,16 +34,15 @@ const COORDINATED: [(&str, Coordinated); 5] = [
 ];
 
 impl Coordinated {
-    /// The formatter whose name ends like this.
     pub(super) fn find(name: &str) -> Option<Self> {
         let row = COORDINATED.iter().find(|(each, _)| *each == name);
         row.map(|(_, coordinated)| *coordinated)
     }
 
-    /// Appends a record to `out`, without a separator, as in Kafka.
+    /// Appends a record to `out`. As in Kafka, no separator follows the record.
     ///
     /// # Errors
-    /// When it is none of a coordinator.
+    /// Fails if the record cannot be decoded as a coordinator record.
     pub(super) fn write(self, record: &ConsumerRecord, out: &mut Vec<u8>) -> Result<()> {
         if let Some((key, value)) = self.read(record)? {
             let json = Json::Object(vec![("key", key), ("value", value)]);
@@ -53,10 +52,10 @@ impl Coordinated {
         Ok(())
     }
 
-    /// The key and value of a record; none if it is of another type.
+    /// Decodes a record's key and value. Returns `None` if the key is null or has another type.
     ///
     /// # Errors
-    /// When it is none of a coordinator.
+    /// Fails if the record cannot be decoded as a coordinator record.
     pub(super) fn read(self, record: &ConsumerRecord) -> Result<Option<(Json, Json)>> {
         let Some(key) = &record.key else {
             return Ok(None);

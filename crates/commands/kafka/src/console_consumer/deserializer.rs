@@ -1,6 +1,4 @@
-//! Deserializers of Kafka by class name, with the notation of Java's `toString`.
-//!
-//! Not the job of this module: what is deserialized, and what stands around it.
+//! Implements Kafka's built-in deserializers, and prints their results as Java's `toString` does.
 
 use std::fmt::Display;
 use std::io::Write;
@@ -11,7 +9,7 @@ use java::number as java_number;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Deserializer {
     Boolean,
-    /// Java prints the identity of the array; this prints the bytes.
+    /// Java prints the identity hash of the array, whereas this tool prints the bytes.
     ByteArray,
     ByteBuffer,
     Bytes,
@@ -25,7 +23,7 @@ pub(super) enum Deserializer {
 }
 
 impl Deserializer {
-    /// The deserializer for this class; none if the class is unknown.
+    /// Returns the deserializer for a Java class name, or `None` if the class is unknown.
     pub(super) fn of_class(class: &str) -> Option<Self> {
         let name = class.strip_prefix("org.apache.kafka.common.serialization.")?;
         Some(match name.strip_suffix("Deserializer")? {
@@ -44,10 +42,10 @@ impl Deserializer {
         })
     }
 
-    /// Appends the text to `out`.
+    /// Deserializes `bytes`, and appends the result to `out` as text.
     ///
     /// # Errors
-    /// When the deserializer does not take the bytes, with Kafka's message.
+    /// Fails with Kafka's message if the bytes are invalid for this deserializer.
     pub(super) fn write(self, bytes: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
         match self {
             Self::Boolean => show(out, boolean(bytes)?),
@@ -105,8 +103,8 @@ fn boolean(bytes: &[u8]) -> Result<bool, String> {
     }
 }
 
-/// The notation of Kafka's `Bytes`: printable ASCII but the backslash, and hexadecimal for the
-/// rest.
+/// Writes bytes in the notation of Kafka's `Bytes` class. Printable ASCII characters other than the
+/// backslash stay unchanged, and all other bytes become hexadecimal escapes.
 fn write_printable(bytes: &[u8], out: &mut Vec<u8>) {
     for &byte in bytes {
         match byte {
@@ -116,7 +114,7 @@ fn write_printable(bytes: &[u8], out: &mut Vec<u8>) {
     }
 }
 
-/// A uuid in its usual form, in small letters.
+/// Validates a UUID in its usual hyphenated form, and converts it to lowercase.
 fn uuid(bytes: &[u8]) -> Option<String> {
     let text = std::str::from_utf8(bytes).ok()?;
     let parts: Vec<&str> = text.split('-').collect();

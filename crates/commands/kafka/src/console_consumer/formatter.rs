@@ -1,9 +1,7 @@
-//! The text of a record: the columns of Kafka's `DefaultMessageFormatter`, or the JSON of its
-//! formatters for the topics of coordinators.
+//! Formats a record as text: either as the columns of Kafka's `DefaultMessageFormatter`, or as the
+//! JSON that Kafka's formatters print for the coordinators' topics.
 //!
-//! Not the job of this module: where it is printed.
-//!
-//! Invariant: a record is printed whole or not at all; the value of a record is copied once.
+//! Invariants: a record is printed completely or not at all, and its value is copied only once.
 
 use std::borrow::Cow;
 use std::io::{self, Write};
@@ -17,7 +15,6 @@ use super::deserializer::Deserializer;
 use super::json;
 use crate::schemas::{self, Decoder, format_of};
 
-/// A formatter with its properties.
 #[derive(Debug)]
 pub(super) enum Formatter {
     Default(Columns),
@@ -27,7 +24,7 @@ pub(super) enum Formatter {
     Coordinator(Coordinated),
 }
 
-/// The columns of a record, in their order.
+/// The columns to print, in their order, with their separators and deserializers.
 #[derive(Debug)]
 pub(super) struct Columns {
     is_timestamp: bool,
@@ -51,10 +48,10 @@ pub(super) struct Columns {
 impl Formatter {
     pub(super) const DEFAULT: &str = "org.apache.kafka.tools.consumer.DefaultMessageFormatter";
 
-    /// The formatter of this class.
+    /// Creates the formatter that the Java class name selects.
     ///
     /// # Errors
-    /// When there is none.
+    /// Fails if the class is unknown, or if the properties for the schema registry are invalid.
     pub(super) fn configure(class: &str, properties: &Properties) -> Result<Self> {
         let name = class.strip_prefix("org.apache.kafka.tools.consumer.");
         match name.unwrap_or_default() {
@@ -71,11 +68,11 @@ impl Formatter {
         }
     }
 
-    /// Appends a record to `out`. Only share groups count deliveries.
+    /// Appends a record to `out`. Only the records of share groups have a `delivery_count`.
     ///
     /// # Errors
-    /// When a deserializer does not take its bytes, as the exception of Kafka's; `out` is as before
-    /// then.
+    /// Fails with Kafka's exception if the record cannot be deserialized, and leaves `out` as it
+    /// was.
     pub(super) fn write(
         &self,
         record: &ConsumerRecord,
@@ -96,11 +93,11 @@ impl Formatter {
         Ok(())
     }
 
-    /// Appends a record to `out` as an object on a line, with all fields whatever columns are
-    /// selected.
+    /// Appends a record to `out` as one line of JSON. The object has all fields, regardless of
+    /// which columns are selected.
     ///
     /// # Errors
-    /// When a deserializer does not take its bytes, as the exception of Kafka's.
+    /// Fails with Kafka's exception if the record cannot be deserialized.
     pub(super) fn write_json(
         &self,
         record: &ConsumerRecord,
@@ -157,7 +154,7 @@ fn log_line(record: &ConsumerRecord) -> String {
 }
 
 impl Columns {
-    /// With `uses_registry`, keys and values without a deserializer have schemas.
+    /// If `uses_registry` is true, a key or value without a deserializer is decoded with a schema.
     fn configure(properties: &Properties, uses_registry: bool) -> Result<Self> {
         let is_on = |name, default| {
             let value = properties.get(name);
@@ -191,7 +188,8 @@ impl Columns {
         })
     }
 
-    /// A failure of the registry keeps its type, because it is not the record's fault.
+    /// Decodes the key and value with their schemas. A failure of the registry keeps its error
+    /// type, because the caller must not blame the record for that failure.
     fn decoded<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
         self.schemas.decode(record).map_err(|error| {
             if schemas::is_registry_failure(&error) {
@@ -226,7 +224,7 @@ impl Columns {
             }
         }
         if self.is_epoch {
-            // Kafka's tool always prints this.
+            // Kafka's tool also prints NOT_PRESENT for every record.
             line.begin().show(format_args!("Epoch:NOT_PRESENT"));
         }
         if self.is_headers {
@@ -245,8 +243,8 @@ impl Columns {
     }
 }
 
-/// The deserializer for a property. An unknown class causes a warning, and bytes are printed as
-/// they are.
+/// Returns the deserializer that the property `name` selects. If the class is unknown, prints an
+/// error and returns `None`, so that the bytes are printed unchanged.
 fn deserializer(properties: &Properties, name: &str) -> Option<Deserializer> {
     let class = properties.get(name).filter(|class| !schemas::is_deserializer(class))?;
     let deserializer = Deserializer::of_class(class);
@@ -264,7 +262,6 @@ pub(super) fn type_of(record: &ConsumerRecord) -> &'static str {
     }
 }
 
-/// A line being written.
 struct Line<'a> {
     columns: &'a Columns,
     out: &'a mut Vec<u8>,
@@ -272,7 +269,7 @@ struct Line<'a> {
 }
 
 impl Line<'_> {
-    /// Separates a column from the one before it.
+    /// Starts a column, and writes the separator unless the column is the first.
     fn begin(&mut self) -> &mut Self {
         if self.is_begun {
             self.out.extend_from_slice(&self.columns.key_separator);
@@ -300,7 +297,7 @@ impl Line<'_> {
         Ok(())
     }
 
-    /// Adds a field. Null has a literal, which is passed to the deserializer too, as in Kafka.
+    /// Writes a field. As in Kafka, null becomes `null.literal`, which is then deserialized too.
     fn field(
         &mut self,
         bytes: Option<&[u8]>,

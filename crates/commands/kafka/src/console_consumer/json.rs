@@ -1,6 +1,4 @@
-//! A record as an object.
-//!
-//! Not the job of this module: the records of coordinators, whose keys and values are JSON already.
+//! Formats a record as a JSON object. `coordinated` decodes the records of coordinators.
 
 use client::{ConsumerRecord, Header};
 use terminal::json_line::{Object, array};
@@ -8,11 +6,11 @@ use terminal::json_line::{Object, array};
 use super::deserializer::Deserializer;
 use super::formatter::type_of;
 
-/// The record with all fields. The deserializers are those of headers, key and value; without one,
-/// bytes are text.
+/// Returns the record with all its fields. The deserializers apply to the headers, the key and the
+/// value. Bytes without a deserializer are printed as text, or in base64 if they are not UTF-8.
 ///
 /// # Errors
-/// When the deserializer does not take the bytes, with Kafka's message.
+/// Fails with Kafka's message if a deserializer rejects the bytes.
 pub(super) fn object(
     record: &ConsumerRecord,
     [of_headers, of_key, of_value]: [Option<Deserializer>; 3],
@@ -28,7 +26,7 @@ pub(super) fn object(
     with_field(object, "value", record.value.as_deref(), of_value)
 }
 
-/// The position and the timestamp of a record.
+/// Returns an object with the record's topic, partition, offset and timestamp.
 pub(super) fn place(record: &ConsumerRecord) -> Object {
     Object::new()
         .with("topic", &*record.topic)
@@ -38,7 +36,7 @@ pub(super) fn place(record: &ConsumerRecord) -> Object {
         .with("timestampType", type_of(record))
 }
 
-/// Adds a field. Null stays null, whatever the deserializer.
+/// Adds a field to `object`. Null stays null, and is not passed to the deserializer.
 fn with_field(
     object: Object,
     name: &str,

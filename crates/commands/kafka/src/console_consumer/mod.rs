@@ -1,12 +1,11 @@
-//! `klamm console-consumer` (`kafka-console-consumer`): records are printed as they come.
-//!
-//! Not the job of this module: the protocol; the text of a record is `formatter`'s.
+//! `klamm console-consumer` (`kafka-console-consumer`): prints records as they arrive.
 //!
 //! Invariants:
-//! - What a group commits has been printed: records that were fetched and not printed are taken
-//!   back before the consumer is closed.
-//! - Whatever ends the program, the consumer is closed, so that the others of its group go on at
-//!   once, and the count of records is told. A second signal does not wait for that.
+//! - The group commits only records that were printed or that the formatter rejected. Before the
+//!   consumer closes, it seeks back to the first record that was fetched but not processed.
+//! - Whenever the tool stops reading, it closes the consumer and prints the record count. The
+//!   rest of the group can then take over immediately. After a second signal, the tool does not
+//!   wait for the consumer to close.
 
 mod arguments;
 mod coordinated;
@@ -41,13 +40,13 @@ use self::formatter::Formatter;
 pub use options::{SCHEMA_TOOL, TOOL};
 pub use source::Records;
 
-/// The size of buffered text at which it is written.
+/// The buffered text is written to the output when it reaches this size.
 const TEXT_BYTES_MAX: usize = 1 << 20;
 
 /// Prints records.
 ///
 /// # Errors
-/// When the arguments are none, or the consumer cannot be made.
+/// Fails if the arguments are invalid. A failure to create the consumer is logged instead.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let random = Random::number() as u32;
     let Some(arguments) = arguments::read(&call.program, &call.arguments, random)? else {
@@ -59,11 +58,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     runtime::run_beside(consume(arguments, out))
 }
 
-/// As [`run`], with Confluent's formatter as the default: `kafka-avro-console-consumer` and its
-/// twins, which print records of any format.
+/// Like [`run`], but with Confluent's formatter as the default. Implements
+/// `kafka-avro-console-consumer` and its variants, each of which prints any schema format.
 ///
 /// # Errors
-/// As [`run`].
+/// Fails in the same cases as [`run`].
 pub fn run_with_schemas(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (random, class) = (Random::number() as u32, class_of(Format::Avro, "Formatter"));
     match arguments::read_with(&SCHEMA_TOOL, &class, &call.program, &call.arguments, random)? {
@@ -108,24 +107,23 @@ async fn consume(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
 
 const UNKNOWN: &str = "Unknown error when running consumer:";
 
-/// The reason for the end.
+/// The reason why the tool stops.
 enum End {
-    /// The requested number of records is printed.
+    /// The requested number of records has been printed.
     Count,
     Timeout,
     Signal(StopSignal),
-    /// The consumer has failed.
     Consumer(Error),
     /// A record cannot be formatted.
     Formatter(Error),
-    /// The registry has not provided a schema. The record is neither printed nor skipped.
+    /// The schema registry failed to provide a schema. The record is neither printed nor skipped.
     Registry(Error),
     /// The output is closed or cannot be written.
     Output(io::Error),
 }
 
-/// Logs the reason for the end as Kafka's tool does. Returns the exit code.
-fn tell(end: &End) -> ExitCode {
+/// Logs why the tool stops, as Kafka's tool does, and returns the exit code.
+fn report_end(end: &End) -> ExitCode {
     let terminating = "Error processing message, terminating consumer process:";
     match end {
         End::Count => {}
@@ -157,10 +155,10 @@ fn tell(end: &End) -> ExitCode {
 struct Printing<'a> {
     formatter: Formatter,
     is_error_skipped: bool,
-    /// Records that were printed or skipped.
+    /// The number of records that were printed or skipped.
     count: u64,
     count_max: Option<u64>,
-    /// Buffered text.
+    /// Formatted records that are not yet written to `out`.
     text: Vec<u8>,
     out: &'a mut dyn Output,
 }
@@ -175,9 +173,9 @@ impl<'a> Printing<'a> {
         Self { formatter, is_error_skipped, count: 0, count_max, text: Vec::new(), out }
     }
 
-    /// Prints the reason for the end and the number of records. Returns the exit code.
+    /// Prints why the tool stops and how many records it processed. Returns the exit code.
     fn finish(self, end: &End, is_systest: bool) -> Result<ExitCode> {
-        let code = tell(end);
+        let code = report_end(end);
         let _ = writeln!(io::stderr(), "Processed a total of {} messages", self.count);
         if is_systest {
             writeln!(self.out, "shutdown_complete")?;
@@ -210,13 +208,13 @@ impl<'a> Printing<'a> {
         }
     }
 
-    /// Prints records that were fetched together. Returns how many are done, and the reason if that
-    /// was the end.
+    /// Prints a batch of records. Returns the number of processed records, and the reason to stop
+    /// if a failure occurred.
     fn print(&mut self, batch: &[ConsumerRecord]) -> (usize, Option<End>) {
         self.print_each(batch.iter().map(|record| (record, None)), &mut Vec::new())
     }
 
-    /// The same for records with their delivery counts. Adds the indexes of skipped ones.
+    /// Like `print`, but with delivery counts. Adds the index of each skipped record to `skipped`.
     fn print_each<'r>(
         &mut self,
         batch: impl ExactSizeIterator<Item = (&'r ConsumerRecord, Option<i16>)>,
@@ -279,7 +277,7 @@ mod tests {
     use super::*;
     use crate::testing::test_record;
 
-    /// An output that fails after this many bytes.
+    /// An output that fails after `bytes_max` bytes.
     struct Pipe {
         taken: Vec<u8>,
         bytes_max: usize,
@@ -309,8 +307,8 @@ mod tests {
         values.iter().enumerate().map(record).collect()
     }
 
-    /// Prints records. Returns the text, how many records are done and counted, and whether that
-    /// was the end.
+    /// Prints records. Returns the text, the number of processed records, the total count, and
+    /// whether the tool must stop.
     fn printed(
         properties: &[(&str, &str)],
         is_error_skipped: bool,

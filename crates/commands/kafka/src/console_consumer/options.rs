@@ -1,6 +1,4 @@
-//! The options of `klamm console-consumer`.
-//!
-//! Not the job of this module: what follows from them.
+//! The options of `klamm console-consumer`. The module `arguments` interprets them.
 
 use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::Tool;
@@ -72,7 +70,7 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::HELP,
 ];
 
-// The options that the share consumer has too.
+// The share consumer also uses the following options.
 pub(super) const MAX_MESSAGES: OptionSpec = OptionSpec::optional(
     "max-messages",
     "COUNT",

@@ -1,10 +1,11 @@
 //! `klamm console-share-consumer` (`kafka-console-share-consumer`): prints records as a member of a
 //! share group.
 //!
-//! Invariant: a record is acknowledged only after it is printed; the others are released.
+//! Invariant: a record is acknowledged only after it is printed or skipped. All other records are
+//! released.
 //!
-//! Departs from Kafka's tool in that it locks no more records at once than `--max-messages`, since
-//! each release counts toward the delivery limit.
+//! Unlike Kafka's tool, this tool acquires at most `--max-messages` records at a time, because each
+//! release counts toward a record's delivery limit.
 
 use std::process::ExitCode;
 use std::time::Duration;
@@ -66,7 +67,7 @@ const POLL_RECORDS_MAX: u64 = 500;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are invalid.
+/// Fails if the arguments are invalid, or if the consumer cannot be created.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = TOOL.read(&call.program, &call.arguments)?.values;
     if values.has("version") {
@@ -135,7 +136,7 @@ async fn print_all(
     printing: &mut Printing<'_>,
 ) -> End {
     while printing.count_max.is_none_or(|max| printing.count < max) {
-        // With a slow output, records are always ready. Signals must be seen all the same.
+        // If the output is slow, `poll` never has to wait. Yield so that signals are still handled.
         yield_now().await;
         let records = match consumer.poll(timeout).await {
             Err(error) => return End::Consumer(error.into()),
@@ -145,7 +146,7 @@ async fn print_all(
         let mut skipped = Vec::new();
         let delivered = records.iter().map(|it| (&**it, Some(it.delivery_count())));
         let (count, end) = printing.print_each(delivered, &mut skipped);
-        // A record that has ended the tool was not printed.
+        // `count` includes a record that made the formatter fail, but that record was not printed.
         let count = count - usize::from(matches!(end, Some(End::Formatter(_))));
         for (index, record) in records.into_iter().take(count).enumerate() {
             let is_skipped = skipped.binary_search(&index).is_ok();

@@ -1,11 +1,9 @@
-//! The records of a subscription to a topic, of topics that match a pattern, or of one partition.
-//!
-//! Not the job of this module: what becomes of the records.
+//! Reads the records of a topic, of all topics that match a pattern, or of one partition.
 //!
 //! Invariants:
-//! - Dropping the future of [`Records::next`] loses nothing.
-//! - The position of a partition is after the last record that was returned, until
-//!   [`Records::rewind`] takes some back.
+//! - Dropping the future of [`Records::next`] loses no records.
+//! - The position of a partition is after the last record that was returned, unless
+//!   [`Records::rewind`] has moved the position back.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,15 +22,14 @@ use crate::support::topic_pattern;
 /// The backoff after a retriable failure.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
-/// A consumer and what it reads.
 pub struct Records {
     consumer: Consumer,
-    /// A rejected subscription, which Kafka's consumer reports in its first poll.
+    /// The error of a rejected subscription. As in Kafka's consumer, the first poll reports it.
     failure: Option<client::Error>,
 }
 
 impl Records {
-    /// The records of a consumer that the caller assigns or subscribes.
+    /// Wraps a consumer. The caller is responsible for its assignment or subscription.
     pub const fn of(consumer: Consumer) -> Self {
         Self { consumer, failure: None }
     }
@@ -40,7 +37,7 @@ impl Records {
     /// Creates the consumer, and subscribes or assigns it.
     ///
     /// # Errors
-    /// When a property or the pattern is invalid.
+    /// Fails if a property or the pattern is invalid.
     pub(super) async fn open(
         cluster: &Cluster,
         source: Source,
@@ -75,12 +72,12 @@ impl Records {
         &mut self.consumer
     }
 
-    /// The next records, or none at `deadline`. Retriable failures are logged and retried.
+    /// Returns the next records, or an empty list at `deadline`. Logs and retries retriable errors.
     ///
     /// # Errors
-    /// Any other failure.
+    /// Fails on any error that is not retriable.
     pub async fn next(&mut self, deadline: Option<Instant>) -> Result<Vec<ConsumerRecord>> {
-        // With a slow output, records are always ready. The caller must see signals all the same.
+        // If the output is slow, `poll` never has to wait. Yield so that the caller sees signals.
         yield_now().await;
         if let Some(failure) = self.failure.take() {
             return Err(failure.into());
@@ -100,7 +97,8 @@ impl Records {
         }
     }
 
-    /// Takes back the last records that were returned, so that they are not committed.
+    /// Seeks back before `records` so that they are not committed. They must be the last records
+    /// that were returned.
     pub fn rewind(&mut self, records: &[ConsumerRecord]) {
         let mut seen = BTreeSet::new();
         for record in records {
@@ -112,10 +110,10 @@ impl Records {
         }
     }
 
-    /// Commits, if the properties say so, and leaves the group.
+    /// Commits the offsets if auto-commit is enabled, and leaves the group.
     ///
     /// # Errors
-    /// When the commit fails.
+    /// Fails if the commit fails.
     pub async fn close(self) -> Result<()> {
         Ok(self.consumer.close().await?)
     }

@@ -1,10 +1,8 @@
-//! The arguments of `klamm console-producer`, and the properties of the producer and the line
-//! reader that follow from them.
+//! Parses the arguments of `klamm console-producer`, and derives the properties of the producer and
+//! of the line reader from the arguments.
 //!
-//! Not the job of this module: reading lines, sending records.
-//!
-//! Invariant: as in Kafka's tool, an option that was given wins over the same property, and a
-//! property wins over the default of the option.
+//! Invariant: as in Kafka's tool, an explicit option overrides the matching property, and a
+//! property overrides the option's default.
 
 use anyhow::Result;
 use client::Properties;
@@ -18,23 +16,23 @@ use crate::schemas::{Format, GivenSchema, format_of};
 #[derive(Debug)]
 pub(super) struct Arguments {
     pub(super) topic: String,
-    /// Each line waits for its acknowledgement.
+    /// Whether the tool waits for the acknowledgment of each record before it sends the next.
     pub(super) is_sync: bool,
     /// Whether `linger.ms` was not set explicitly.
     pub(super) is_linger_default: bool,
     pub(super) lines: LineFormat,
-    /// Empty if keys and values are sent as they are.
+    /// The schemas of the key and the value. Empty if both are sent unchanged.
     pub(super) schemas: Vec<GivenSchema>,
     pub(super) producer: Target,
     /// Deprecation warnings for standard output.
     pub(super) warnings: Vec<String>,
 }
 
-/// Reads the arguments behind `program`. `format` selects the default reader. Returns none
-/// for `--version`.
+/// Parses the arguments that follow `program`. `format` selects the default line reader. Returns
+/// `None` for `--version`.
 ///
 /// # Errors
-/// When they are not arguments of this tool, or a file cannot be read.
+/// Fails if the arguments are invalid, or if a file cannot be read.
 pub(super) fn read(
     program: &str,
     arguments: &[String],
@@ -79,7 +77,8 @@ pub(super) fn read(
     }))
 }
 
-/// Warnings about deprecated options; an option together with its successor is refused.
+/// Returns a warning for each deprecated option. Fails if the option's replacement is given too,
+/// except for `--max-partition-memory-bytes`.
 fn deprecations(values: &Values) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
     for (new, old) in [
@@ -120,7 +119,7 @@ fn merge(producer: &mut Properties, values: &Values) -> Result<(), String> {
             None => producer.set_default(row.property, row.default),
         }
     }
-    // Without this option there is no compression, whatever the properties say.
+    // Without this option, compression is off even if the properties set `compression.type`.
     let codec = match values.last("compression-codec") {
         None => "none",
         Some("") => "gzip",
@@ -128,7 +127,7 @@ fn merge(producer: &mut Properties, values: &Values) -> Result<(), String> {
     };
     producer.set("compression.type", codec);
     producer.set_default("client.id", "console-producer");
-    // Kafka's producers let the broker create what they write to.
+    // Kafka's producers always let the broker create a missing topic.
     producer.set("allow.auto.create.topics", "true");
     Ok(())
 }
@@ -146,7 +145,7 @@ enum Kind {
     Text,
 }
 
-/// The options in Kafka's order: of two rows for one property the later wins.
+/// The options, in Kafka's order. If two given options set the same property, the later row wins.
 const MERGED: &[Merged] = &[
     merged_option("timeout", "linger.ms", "1000", Kind::Long),
     merged_option("request-required-acks", "acks", "-1", Kind::Text),

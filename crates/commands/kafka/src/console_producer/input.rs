@@ -1,14 +1,11 @@
-//! The lines of standard input, read ahead by a thread of their own in pieces, so that a line costs
-//! neither a system call nor a change of threads.
-//!
-//! Not the job of this module: what a line means.
+//! Reads the lines of standard input. A separate thread reads ahead in large pieces, so that a line
+//! costs neither a system call nor a thread switch.
 //!
 //! Invariants:
-//! - Lines end as Java's `readLine` ends them: with LF, CR or CR LF, and the last one with the
-//!   input.
-//! - A UTF-8 byte-order mark at the start of the input is not part of the first line. Kafka's tool
-//!   keeps it, so that the first key differs from its equals and goes to another partition.
-//! - Read ahead are at most [`PIECES_MAX`] pieces of [`PIECE_BYTES`]; a line is as long as it is.
+//! - As in Java's `readLine`, a line ends with LF, CR, CR LF or the end of the input.
+//! - A UTF-8 byte-order mark at the start of the input is dropped. Kafka's tool keeps the mark, so
+//!   its first key differs from otherwise equal keys and can land in another partition.
+//! - At most [`PIECES_MAX`] pieces of [`PIECE_BYTES`] are queued. A line may have any length.
 
 use std::io::{self, Read};
 use std::thread;
@@ -20,34 +17,34 @@ const PIECE_BYTES: usize = 64 << 10;
 const PIECES_MAX: usize = 8;
 const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
-/// Lines to come.
+/// The lines of an input, which a background thread reads.
 #[derive(Debug)]
 pub struct Lines {
     pieces: Receiver<io::Result<Vec<u8>>>,
     splitter: Splitter,
 }
 
-/// The state of the input without waiting.
+/// The result of checking for the next line without waiting.
 #[derive(Debug, PartialEq, Eq)]
 pub enum Next {
     Line(Vec<u8>),
-    /// Nothing has been read yet.
+    /// No complete line is available yet.
     Nothing,
     End,
 }
 
 impl Lines {
-    /// Starts the thread that reads.
+    /// Starts the thread that reads `input`.
     pub fn of(input: impl Read + Send + 'static) -> Self {
         let (sender, pieces) = channel(PIECES_MAX);
         thread::spawn(move || read_pieces(input, &sender));
         Self { pieces, splitter: Splitter::default() }
     }
 
-    /// The next line, if it has been read already.
+    /// Returns the next line if it has already been read. Never waits.
     ///
     /// # Errors
-    /// When the input cannot be read.
+    /// Fails if the input cannot be read.
     pub fn next(&mut self) -> io::Result<Next> {
         loop {
             if let Some(line) = self.splitter.next() {
@@ -63,10 +60,10 @@ impl Lines {
         }
     }
 
-    /// Waits until there is something new. Dropping the future loses nothing.
+    /// Waits until more input arrives or the input ends. Dropping the future loses no input.
     ///
     /// # Errors
-    /// When the input cannot be read.
+    /// Fails if the input cannot be read.
     pub async fn wait(&mut self) -> io::Result<()> {
         if let Some(piece) = self.pieces.recv().await {
             self.splitter.add(&piece?);
@@ -100,11 +97,11 @@ struct Splitter {
     bytes: Vec<u8>,
     /// The start of the next line.
     start: usize,
-    /// The end of the part that was searched for the end of a line.
+    /// The end of the bytes that have already been searched for a line break.
     searched: usize,
-    /// Whether the last line ended with CR, so that an LF belongs to it.
+    /// Whether the previous line ended with CR, in which case a following LF belongs to that line.
     is_after_cr: bool,
-    /// Whether the input is known not to begin with a byte-order mark, or that was skipped.
+    /// Whether the byte-order mark has been skipped, or the input is known to have no mark.
     is_past_mark: bool,
 }
 
@@ -142,7 +139,7 @@ impl Splitter {
         Some(line)
     }
 
-    /// The text behind the last end of a line, once.
+    /// Takes the text after the last line break. A second call returns `None`.
     fn last(&mut self) -> Option<Vec<u8>> {
         let line = self.bytes.split_off(self.start);
         (self.bytes, self.start, self.searched) = (Vec::new(), 0, 0);

@@ -1,9 +1,8 @@
-//! The format of lines: `headers TAB key TAB value`, where headers and key are there only if the
-//! properties of the reader say so (Kafka's `LineMessageReader`).
+//! Parses a line into a record, as Kafka's `LineMessageReader` does. The format is
+//! `headers TAB key TAB value`, and the reader's properties decide whether a line has headers and a
+//! key.
 //!
-//! Not the job of this module: where lines come from.
-//!
-//! It departs from Kafka in one thing: bytes that are not UTF-8 stay as they are, where Java puts
+//! Unlike Kafka's reader, this reader keeps bytes that are not UTF-8. Java replaces such bytes with
 //! U+FFFD.
 
 use anyhow::{Context, Result, bail};
@@ -13,30 +12,31 @@ use java::FastestPattern;
 /// The fields of a line and their separators.
 #[derive(Debug)]
 pub(super) struct LineFormat {
-    /// The separator behind the key; none if there is no key.
+    /// The separator after the key, or `None` if lines have no key.
     key_separator: Option<Vec<u8>>,
-    /// None if there are no headers.
+    /// `None` if lines have no headers.
     headers: Option<HeadersFormat>,
     /// Whether a line with missing separators is accepted.
     is_error_ignored: bool,
-    /// The text for null.
+    /// The text that stands for null.
     null_marker: Option<Vec<u8>>,
 }
 
 #[derive(Debug)]
 struct HeadersFormat {
-    /// The delimiter behind the headers.
+    /// The delimiter after the last header.
     delimiter: Vec<u8>,
-    /// The separator between two headers; a regular expression, as in Kafka.
+    /// The separator between two headers. As in Kafka, it is a regular expression.
     separator: FastestPattern,
     key_separator: Vec<u8>,
 }
 
 impl LineFormat {
-    /// The format that the properties of the reader describe.
+    /// Creates the format from the reader's properties.
     ///
     /// # Errors
-    /// When two of the separators are the same, or one is no regular expression.
+    /// Fails if two header separators are equal, if `null.marker` equals a separator, or if
+    /// `headers.separator` is not a valid regular expression.
     pub(super) fn configure(properties: &Properties) -> Result<Self> {
         let is_on = |name| properties.get(name).is_some_and(is_true);
         let text = |name, default| properties.get(name).unwrap_or(default);
@@ -77,10 +77,10 @@ impl LineFormat {
         self.key_separator.is_some()
     }
 
-    /// The record of a line; lines are numbered from 1.
+    /// Parses a line into a record. `number` is the line number, which starts at 1.
     ///
     /// # Errors
-    /// When a separator is missing; the message names the line.
+    /// Fails if a separator is missing, or if a header key equals the null marker.
     pub(super) fn record(&self, topic: &str, number: u64, line: &[u8]) -> Result<Record> {
         let mut rest = line;
         let headers = match &self.headers {
@@ -108,7 +108,7 @@ impl LineFormat {
         }
     }
 
-    /// Splits the text before the separator off the rest of the line.
+    /// Returns the text before `separator`, and advances `rest` past the separator.
     fn split<'a>(
         &self,
         rest: &mut &'a [u8],
@@ -138,7 +138,7 @@ impl LineFormat {
         number: u64,
     ) -> Result<Record> {
         let mut pairs = format.separator.split(headers).context("split the headers")?;
-        // As Java's split, it drops empty pieces at the end, but not the only one.
+        // Like Java's `split`, drop trailing empty pieces, but keep at least one piece.
         while pairs.len() > 1 && pairs.last().is_some_and(|last| last.is_empty()) {
             pairs.pop();
         }
@@ -174,7 +174,7 @@ impl LineFormat {
     }
 }
 
-/// The class of these exceptions in Kafka's tool.
+/// The exception class with which Kafka's tool reports this module's errors.
 const EXCEPTION: &str = "org.apache.kafka.common.KafkaException";
 
 fn is_true(value: &str) -> bool {
@@ -197,7 +197,7 @@ mod tests {
         LineFormat::configure(&Properties::from_iter(pairs.iter().copied()))
     }
 
-    /// The text `headers | key | value`, or the error.
+    /// Formats the parsed line as `headers|key|value`, or returns the error message.
     fn shown(pairs: &[(&str, &str)], line: &str) -> String {
         let text = |bytes: Option<&[u8]>| match bytes {
             None => "null".to_owned(),

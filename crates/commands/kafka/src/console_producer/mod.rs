@@ -1,12 +1,10 @@
-//! `klamm console-producer` (`kafka-console-producer`): lines of standard input become records.
-//!
-//! Not the job of this module: the protocol; reading arguments is `arguments`'.
+//! `klamm console-producer` (`kafka-console-producer`): sends each input line as a record.
 //!
 //! Invariants:
-//! - Records leave in the order of their lines, in batches; with nothing more to read they leave at
-//!   once, unless somebody said how long to wait.
-//! - Whatever ends the program, the end of the input, a line that cannot be read or a signal, the
-//!   lines before it are sent first. A second signal does not wait for that.
+//! - Records are sent in batches, in the order of their lines. When no more input is waiting, a
+//!   batch is sent immediately, unless the user has set `linger.ms` or `--timeout`.
+//! - The tool stops at the end of the input, at an unreadable line, or on a signal. In each case,
+//!   it first sends all earlier lines. A second signal ends the tool without waiting for them.
 
 mod arguments;
 mod input;
@@ -36,8 +34,8 @@ use self::sending::{OnArrival, Sending};
 pub use input::{Lines, Next};
 pub use options::{SCHEMA_TOOL, TOOL};
 
-/// The bytes of a line that Linux keeps for programs that read a terminal line by line. It drops
-/// the rest silently.
+/// The longest line that Linux delivers from a terminal in line mode, in bytes. Linux silently
+/// drops the rest of a longer line.
 pub const TERMINAL_LINE_BYTES_MAX: usize = 4095;
 
 /// The longest wait for further lines before the queued records are sent.
@@ -46,8 +44,8 @@ const IDLE: Duration = Duration::from_millis(2);
 /// Sends the lines of standard input.
 ///
 /// # Errors
-/// When the arguments are none, a line cannot be read as they say, or a line could not be sent that
-/// was waited for.
+/// Fails if the arguments are invalid, if a line does not have the configured format, or if a
+/// record cannot be sent with `--sync`.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(arguments) = arguments::read(&call.program, &call.arguments, None)? else {
         return print_version(out);
@@ -58,11 +56,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     runtime::run_beside(produce(arguments, out))
 }
 
-/// As [`run`], with Confluent's reader for a format as the default: `kafka-avro-console-producer`
-/// and its twins.
+/// Like [`run`], but with Confluent's reader for `format` as the default. Implements
+/// `kafka-avro-console-producer` and its variants for the other formats.
 ///
 /// # Errors
-/// As [`run`], and when a line does not match its schema.
+/// Fails in the same cases as [`run`], and if a line does not match its schema.
 pub fn run_with_schemas(format: Format, call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     match arguments::read(&call.program, &call.arguments, Some(format))? {
         Some(arguments) => runtime::run_beside(produce(arguments, out)),
@@ -80,24 +78,24 @@ async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     let is_json = out.objects().is_some();
     let on_arrival = match is_json {
         true => OnArrival::PrintJson,
-        false => OnArrival::SayNothing,
+        false => OnArrival::PrintNothing,
     };
     let opening = Sending::open(arguments.producer, &topic, on_arrival);
     let mut sending = match signals.unless_caught(opening).await {
         Ok(sending) => sending?,
         Err(signal) => return Ok(signal.exit_code().into()),
     };
-    let mut typed = Typed {
+    let mut sender = LineSender {
         topic,
         format: arguments.lines,
         encoders,
         lines: Lines::of(io::stdin()),
         is_sync: arguments.is_sync,
-        is_hasty: arguments.is_linger_default,
+        flushes_when_idle: arguments.is_linger_default,
         is_from_terminal: io::stdin().is_terminal(),
         is_prompting: !is_json && io::stdin().is_terminal() && io::stdout().is_terminal(),
     };
-    let sent = signals.unless_caught(typed.send(&mut sending, out)).await;
+    let sent = signals.unless_caught(sender.send(&mut sending, out)).await;
     let closed = signals.unless_caught(sending.close()).await;
     match (sent, closed) {
         (Err(signal), _) | (Ok(_), Err(signal)) => Ok(signal.exit_code().into()),
@@ -105,21 +103,21 @@ async fn produce(arguments: Arguments, out: &mut dyn Output) -> Result<ExitCode>
     }
 }
 
-/// The lines of standard input and how they are sent.
-struct Typed {
+/// The lines of standard input, with the settings for sending them.
+struct LineSender {
     topic: String,
     format: LineFormat,
     encoders: Vec<Encoder>,
     lines: Lines,
     is_sync: bool,
-    /// Whether queued records are sent while no lines come.
-    is_hasty: bool,
+    /// Whether queued records are flushed when no further line arrives within `IDLE`.
+    flushes_when_idle: bool,
     is_from_terminal: bool,
     is_prompting: bool,
 }
 
-impl Typed {
-    /// Sends all lines, up to the first that cannot be read.
+impl LineSender {
+    /// Sends all lines, and stops at the first line that cannot be read or parsed.
     async fn send(&mut self, sending: &mut Sending, out: &mut dyn Output) -> Result<()> {
         let mut number = 0;
         while let Some(line) = self.next(sending, out).await? {
@@ -160,7 +158,7 @@ impl Typed {
                 Next::End => return Ok(None),
                 Next::Nothing => {}
             }
-            if self.is_hasty {
+            if self.flushes_when_idle {
                 match timeout(IDLE, self.lines.wait()).await {
                     Ok(waited) => {
                         waited.context(READ)?;

@@ -1,6 +1,4 @@
-//! The options of `klamm console-producer`.
-//!
-//! Not the job of this module: what follows from them.
+//! The options of `klamm console-producer`. The module `arguments` interprets them.
 
 use terminal::arguments::OptionSpec;
 use terminal::arguments::jopt::Tool;

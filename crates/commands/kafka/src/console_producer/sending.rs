@@ -1,7 +1,5 @@
-//! Sends records, and reports those that fail on standard error. The producer is created when the
+//! Sends records, and reports failed records on standard error. The producer is created when the
 //! first broker responds.
-//!
-//! Not the job of this module: where records come from.
 
 use std::io::{self, Write};
 use std::sync::Arc;
@@ -20,18 +18,18 @@ use crate::support::{outcome, producing};
 pub(super) struct Sending {
     target: Target,
     topic: Arc<str>,
-    /// None until a broker has responded.
+    /// `None` until a broker has responded.
     producer: Option<(Cluster, Producer)>,
     on_arrival: OnArrival,
     /// Whether records were queued since the last flush.
     is_queued: bool,
 }
 
-/// The output for an acknowledged record.
+/// What the tool prints when a record is acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OnArrival {
-    SayNothing,
-    /// Its position, as an object.
+    PrintNothing,
+    /// Prints the record's topic, partition and offset as a JSON object.
     PrintJson,
 }
 
@@ -43,10 +41,10 @@ struct Sizes {
 }
 
 impl Sending {
-    /// Connects if a broker responds at once; otherwise [`Self::send`] keeps trying.
+    /// Connects if a broker responds to the first attempt. Otherwise, [`Self::send`] keeps trying.
     ///
     /// # Errors
-    /// When a property cannot be applied, or a broker rejects the connection permanently.
+    /// Fails if a property is invalid, or if connecting fails with an error that is not retriable.
     pub(super) async fn open(target: Target, topic: &str, on_arrival: OnArrival) -> Result<Self> {
         let block_max = producer::block_max(&target.properties)?;
         let mut sending =
@@ -65,8 +63,8 @@ impl Sending {
         let sizes = Sizes::of(&record);
         let (topic, on_arrival) = (Arc::clone(&self.topic), self.on_arrival);
         let report = move |result: client::Result<RecordMetadata>| match result {
-            Ok(written) => on_arrival.tell(&topic, written),
-            // A second signal ends the tool without a report of each record.
+            Ok(written) => on_arrival.report(&topic, written),
+            // A second signal has closed the producer, so do not report each unsent record.
             Err(error) if error.kind() == ErrorKind::Closed => {}
             Err(error) => log_failure(&topic, sizes, &Exception::from(error).with_class()),
         };
@@ -76,15 +74,15 @@ impl Sending {
         }
     }
 
-    /// Sends a record and waits for its acknowledgement.
+    /// Sends a record and waits for its acknowledgment.
     ///
     /// # Errors
-    /// The failure, in the words of Kafka's tool.
+    /// Fails with the message of Kafka's tool if the record cannot be sent.
     pub(super) async fn send_and_wait(&mut self, record: Record) -> Result<()> {
         let sent = async {
             let delivery = self.queue(async |producer| producer.send(record).await).await?;
             self.begin_flush();
-            self.on_arrival.tell(&self.topic, delivery.await?);
+            self.on_arrival.report(&self.topic, delivery.await?);
             Ok(())
         };
         let failed = "java.util.concurrent.ExecutionException";
@@ -100,15 +98,15 @@ impl Sending {
         }
     }
 
-    /// Waits until all that is queued is acknowledged or has failed.
+    /// Waits until each queued record is acknowledged or has failed.
     pub(super) async fn close(self) {
         if let Some((_, producer)) = self.producer {
-            // Each record has a callback or is awaited, so its failure is reported already.
+            // Each record has a callback or is awaited, so any failure is already reported.
             let _ = producer.close().await;
         }
     }
 
-    /// Queues a record with `send`. A broker is waited for as long as a record may wait.
+    /// Queues a record with `send`. Without a connection, waits up to `max.block.ms` for a broker.
     async fn queue<T>(
         &mut self,
         send: impl AsyncFnOnce(&Producer) -> client::Result<T>,
@@ -134,21 +132,21 @@ impl Sending {
     }
 }
 
-/// The error with the class of its exception, as Kafka's tool prints it.
+/// Prefixes the error with its exception class, as Kafka's tool does.
 fn with_class(error: &Error) -> Error {
     Error::msg(outcome::exception_of(error))
 }
 
 impl OnArrival {
-    fn tell(self, topic: &str, record: RecordMetadata) {
+    fn report(self, topic: &str, record: RecordMetadata) {
         if self == Self::PrintJson {
-            // Records are sent even if nothing reads the output.
+            // Ignore write errors, because records must be sent even if nothing reads the output.
             let _ = writeln!(io::stdout(), "{}", place(topic, record).finish());
         }
     }
 }
 
-/// The position of a record. Its offset is unknown if acknowledgements are off.
+/// Returns the position of a record as JSON. With `acks=0`, the offset is unknown and thus null.
 fn place(topic: &str, record: RecordMetadata) -> Object {
     Object::new()
         .with("topic", topic)

@@ -1,12 +1,11 @@
-//! Offsets as comma-separated values, as `--export` prints and `--from-file` reads them: topic,
-//! partition and offset, with the group before them unless there is exactly one.
+//! Writes the CSV format of `--export`, and reads it for `--from-file`. A line has a topic, a
+//! partition and an offset. The line starts with the group unless exactly one group is selected.
 
 use anyhow::{Result, anyhow, bail};
 use client::TopicPartition;
 
 use super::plan::Plan;
 
-/// Writes a plan.
 pub(super) fn write(plan: &Plan, with_groups: bool) -> String {
     let mut text = String::new();
     for (group, offsets) in plan {
@@ -20,11 +19,11 @@ pub(super) fn write(plan: &Plan, with_groups: bool) -> String {
     text
 }
 
-/// Reads a plan. Lines without a group are for `only_group`. Files of spreadsheets are plans too:
-/// they can have semicolons or tabs between values, empty values at the end, and empty lines.
+/// Parses a plan. Lines without a group belong to `only_group`. Spreadsheets may export semicolons
+/// or tabs as separators, trailing empty values and empty lines, so all of these are accepted.
 ///
 /// # Errors
-/// When a line is none of a plan.
+/// Fails if a line is malformed, or if the file has no offsets.
 pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
     let first = text.lines().find(|line| !line.trim().is_empty());
     let first = first.unwrap_or_default();
@@ -59,14 +58,14 @@ pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
     Ok(plan)
 }
 
-/// The number of the first line that names a partition.
+/// Returns the number of the first line that names `partition`, counting from 1.
 pub(super) fn line_of(text: &str, partition: &TopicPartition) -> Option<usize> {
     let has_partition = |plan: Plan| plan.values().any(|offsets| offsets.contains_key(partition));
     let index = text.lines().position(|line| read(line, Some("")).is_ok_and(has_partition))?;
     Some(index + 1)
 }
 
-/// A value as Kafka's tool writes it: quoted when it is long, or might need to be.
+/// Quotes a value if it is long or may contain special characters, as Kafka's tool does.
 fn quote(value: &str) -> String {
     const LENGTH_MAX: usize = 24;
     if value.len() <= LENGTH_MAX && value.chars().all(|character| character >= '-') {
@@ -75,7 +74,7 @@ fn quote(value: &str) -> String {
     format!("\"{}\"", value.replace('"', "\"\""))
 }
 
-/// The values of a line, without empty ones at its end.
+/// Splits a line into its values, and drops trailing empty values.
 fn values(line: &str, separator: char) -> Vec<String> {
     let mut values = vec![String::new()];
     let mut is_quoted = false;

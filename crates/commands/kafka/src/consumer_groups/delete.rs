@@ -1,4 +1,4 @@
-//! `--delete` and `--delete-offsets`.
+//! Implements `--delete` and `--delete-offsets`.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -17,7 +17,6 @@ use super::scope::Scope;
 use crate::support::json_fields::JsonFields;
 use crate::support::outcome;
 
-/// Deletes groups.
 pub(super) async fn groups(
     groups: &ClusterGroups,
     values: &Values,
@@ -40,7 +39,6 @@ pub(crate) fn print_deletions(
     out.rows(rows, || outcome_of_groups(group_type, results))
 }
 
-/// Deletes offsets of a group.
 pub(super) async fn offsets(
     groups: &ClusterGroups,
     values: &Values,
@@ -79,7 +77,7 @@ pub(crate) async fn delete_offsets(
     results.extend(deleted);
     let mut rows: Vec<_> = results.iter().collect();
     if out.objects().is_none() {
-        // The order of Kafka's tool.
+        // Kafka's tool sorts the rows by the concatenation of topic and partition.
         rows.sort_by_cached_key(|(it, _)| format!("{}{}", it.topic, it.partition));
     }
     Ok(out.table(&table_of_offsets(group, &rows))?)

@@ -1,4 +1,4 @@
-//! `--describe`: the offsets, the members or the states of groups, one group after the other.
+//! Implements `--describe`, which prints the offsets, the members or the state of each group.
 
 use std::collections::BTreeMap;
 
@@ -24,7 +24,7 @@ pub(super) async fn run(
     if values.has("members") {
         for group in described.values() {
             let rows: Vec<Member> = group.members.iter().map(|it| Member::of(group, it)).collect();
-            // Kafka's tool prints the header of a group without members too.
+            // Kafka's tool prints the header even for a group without members.
             let with_rows = states::announce(group, rows.len(), out)?;
             let rows = if with_rows { &rows[..] } else { &[] };
             out.table(&members::table(rows, is_verbose))?;
@@ -47,7 +47,7 @@ pub(super) async fn run(
     Ok(())
 }
 
-/// Describes all groups, or fails.
+/// Describes the groups. Fails if any group cannot be described or is not a consumer group.
 async fn describe(
     groups: &ClusterGroups,
     ids: &[String],

@@ -1,5 +1,5 @@
-//! Errors as Kafka's tool prints them: more or less of the causes, depending on where in the tool
-//! they come up.
+//! Prints errors as Kafka's tool does. That tool includes more or fewer of an error's causes,
+//! depending on where the error occurs.
 
 use std::io;
 
@@ -13,7 +13,7 @@ use crate::support::outcome;
 /// Prints the failure of the whole command.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the output cannot be written.
 pub(crate) fn print_failure(
     group_type: &str,
     error: &anyhow::Error,
@@ -29,10 +29,10 @@ pub(crate) fn print_failure(
     })
 }
 
-/// Prints the failure for one group.
+/// Prints a failure that affects only one group.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the output cannot be written.
 pub(crate) fn tell_of_group(group: &str, error: &str, out: &mut dyn Output) -> io::Result<()> {
     let object = Object::new().with("group", group).with_error(error);
     out.rows([object], || format!("\nError: {error}\n"))
@@ -50,19 +50,19 @@ mod tests {
     #[test]
     fn a_failure_is_told_with_its_wrapping_and_is_without_it_in_json() {
         let error = || Error::broker(ErrorCode::NON_EMPTY_GROUP, Some("No."));
-        let told = |error: Failure, out: &mut dyn Output| {
+        let report = |error: Failure, out: &mut dyn Output| {
             print_failure("consumer", &error.into(), out).unwrap()
         };
         let mut text = Vec::new();
-        told(execution_failure(error()), &mut text);
-        told(plain_failure(error()), &mut text);
+        report(execution_failure(error()), &mut text);
+        report(plain_failure(error()), &mut text);
         let class = "org.apache.kafka.common.errors.GroupNotEmptyException";
         let what = "\nError: Executing consumer group command failed due to";
         let expected =
             format!("{what} java.util.concurrent.ExecutionException: {class}: No.\n{what} No.\n");
         assert_eq!(String::from_utf8(text).unwrap(), expected);
         let mut json = Vec::new();
-        told(execution_failure(error()), &mut JsonLines::new(&mut json));
+        report(execution_failure(error()), &mut JsonLines::new(&mut json));
         let expected = format!("{{\"error\":\"No.\",\"exception\":\"{class}\"}}\n");
         assert_eq!(String::from_utf8(json).unwrap(), expected);
     }

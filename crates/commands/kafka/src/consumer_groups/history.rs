@@ -1,4 +1,4 @@
-//! `--history`: the causes of the last rebalances. Kafka's tool has no such option.
+//! Implements `--history`, which shows the causes of recent rebalances. Only Klamm has this option.
 //!
 //! Invariant: text from clients reaches a terminal only with its control characters escaped.
 
@@ -15,7 +15,7 @@ pub(super) async fn run(
     out: &mut dyn Output,
 ) -> Result<()> {
     let ids = groups.ids((!values.has("all-groups")).then(|| values.all("group"))).await?;
-    // An unknown group has an empty history, but is an error here.
+    // An unknown group would have an empty history, so describe the groups to get an error instead.
     for group in groups.describe(&ids).await.into_values() {
         group?;
     }
@@ -43,7 +43,7 @@ fn table(group: &str, history: &[Rebalance]) -> Table {
             escaped(Some(group)),
             Cell::with_text(entry.timestamp_ms, dates.format(entry.timestamp_ms)),
             escaped(Some(&entry.cause)),
-            Cell::of(entry.duration.and_then(|it| u64::try_from(it.as_millis()).ok())),
+            Cell::of(entry.duration.and_then(|elapsed| u64::try_from(elapsed.as_millis()).ok())),
             Cell::of(entry.epoch),
             escaped(entry.member_id.as_deref()),
             escaped(entry.client_host.as_deref()),

@@ -1,4 +1,4 @@
-//! `--list`: the groups, with their types and states if these are asked for.
+//! Implements `--list`, which prints the groups and optionally their types and states.
 
 use anyhow::Result;
 use client::admin::{GroupListing, GroupType};
@@ -54,7 +54,7 @@ fn wanted_states(text: &str) -> Result<Vec<String>, Exception> {
     }
 }
 
-/// None if the broker does not send the state, or an unknown one.
+/// Returns `None` if the broker sends no state, or a state that this tool does not know.
 fn state(group: &GroupListing) -> Option<State> {
     group.state.as_deref().and_then(State::parse)
 }

@@ -10,7 +10,6 @@ use terminal::output::{Cell, Column, Layout, MISSING, Table, Width};
 
 use crate::support::json_fields::JsonFields;
 
-/// A member of a group.
 #[derive(Debug)]
 pub(super) struct Member {
     group: String,
@@ -21,9 +20,9 @@ pub(super) struct Member {
     client_id: String,
     /// The epochs of the member and of the group's target assignment.
     epochs: [Option<i32>; 2],
-    /// The current and the target assignment; none if the broker does not send them.
+    /// The current and the target assignment. Each is `None` if the broker does not send it.
     assignments: [Option<BTreeSet<TopicPartition>>; 2],
-    /// Whether it uses the consumer protocol (KIP-848); none if the broker does not say.
+    /// Whether the member uses the consumer protocol (KIP-848), if the broker reports that.
     is_upgraded: Option<bool>,
 }
 
@@ -102,7 +101,7 @@ impl Member {
     }
 }
 
-/// Partitions as objects, and as `topic:0,1;other:3`.
+/// Returns a cell that shows the partitions as JSON objects, or as text such as `t:0,1;other:3`.
 pub(crate) fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> Cell {
     let objects = partitions.iter().flatten().map(|it| Object::of_partition(it).finish());
     let json = match partitions {
@@ -112,7 +111,7 @@ pub(crate) fn assignment_cell(partitions: &Option<BTreeSet<TopicPartition>>) -> 
     Cell::of_json(json, assignment(partitions))
 }
 
-/// `topic:0,1;other:3`.
+/// Formats partitions as `topic:0,1;other:3`.
 fn assignment(partitions: &Option<BTreeSet<TopicPartition>>) -> String {
     let mut by_topic: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for TopicPartition { topic, partition: id } in partitions.iter().flatten() {

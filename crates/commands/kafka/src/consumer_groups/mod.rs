@@ -1,10 +1,11 @@
 //! `klamm consumer-groups` (`kafka-consumer-groups`): lists, describes and deletes consumer groups,
-//! and moves or deletes their committed offsets.
+//! and resets or deletes their committed offsets.
 //!
-//! As Kafka's tool does, it ends with 0 also when the cluster has refused; only arguments that are
-//! none end with 1. Departures: groups and partitions come in the order of their names, where
-//! Kafka's tool has no fixed order in part; regular expressions are checked by Rust's rules, which
-//! are RE2's but for details.
+//! Like Kafka's tool, this tool exits with status 0 even if the cluster rejects a request. Only
+//! invalid arguments and I/O errors cause status 1.
+//!
+//! Unlike Kafka's tool, this tool always sorts groups and partitions by name. It checks regular
+//! expressions with Rust's `regex` crate, whose rules differ from those of RE2 only in details.
 
 mod csv;
 mod delete;
@@ -40,11 +41,11 @@ pub(crate) use csv::read as read_plan;
 pub use options::TOOL;
 pub(crate) use reset::{ago_ms, moment_ms};
 
-// The parts that the short commands use too.
+// Klamm's short commands also use these items.
 pub use offsets::{rows as offset_rows, table as offsets_table};
 pub use plan::table as plan_table;
 
-// The parts that `share-groups` and `streams-groups` use too.
+// `share-groups` and `streams-groups` also use these items.
 pub(super) use delete::{delete_offsets, print_deletions};
 use failure::print_failure;
 pub(super) use failure::tell_of_group;
@@ -58,7 +59,7 @@ pub(super) use summary::coordinator_cell;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -74,7 +75,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Prints the failure of a group tool. Returns it instead if the arguments or the output caused it.
+/// Prints the failure of a group tool. Argument errors and I/O errors are returned instead.
 pub(super) fn report_failure(
     kind: &str,
     error: anyhow::Error,
@@ -126,7 +127,7 @@ fn act(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     })
 }
 
-/// The first request of Kafka's tool.
+/// Returns the name of the first request that Kafka's tool sends for these arguments.
 fn first_call(values: &Values) -> &'static str {
     match () {
         () if values.has("list") => "listGroups",

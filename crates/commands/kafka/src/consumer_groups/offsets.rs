@@ -12,19 +12,19 @@ use protocol::Collect;
 use terminal::Style;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-/// A partition of a group.
+/// The offsets and the consumer of one partition in a group.
 #[derive(Debug)]
 pub struct Row {
     partition: TopicPartition,
     leader_epoch: Option<i32>,
     offset: Option<i64>,
     end_offset: Option<i64>,
-    /// Member id, host and client id; none if no member reads the partition.
+    /// The member id, host and client id of the consumer, or `None` if the partition is unassigned.
     reader: Option<[String; 3]>,
 }
 
-/// The rows of a group: those of each member, the one with most partitions first, then partitions
-/// without a member.
+/// Returns a row for each partition of a group. The rows are grouped by member, starting with the
+/// member that has the most partitions. Unassigned partitions come last.
 pub async fn rows(groups: &ClusterGroups, group: &ConsumerGroupDescription) -> Result<Vec<Row>> {
     let committed = groups.committed_offsets(&group.group_id).await?;
     let mut members: Vec<_> =
@@ -107,7 +107,7 @@ async fn end_offsets(
     let topics = groups.topics(&names).await.map_err(execution_failure)?;
     let without_leader: BTreeSet<TopicPartition> = topics
         .iter()
-        .flat_map(|(name, topic)| topic.partitions.iter().map(move |it| (name, it)))
+        .flat_map(|(name, topic)| topic.partitions.iter().map(move |partition| (name, partition)))
         .filter(|(_, partition)| partition.leader.is_none())
         .map(|(name, partition)| TopicPartition::new(name, partition.index))
         .collect_set();

@@ -1,4 +1,4 @@
-//! The options of the tool, and the checks which of them exclude each other.
+//! Defines the options of `klamm consumer-groups`, and checks their combinations.
 
 use std::time::Duration;
 
@@ -73,11 +73,11 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// The actions, of which a call takes one.
+/// The actions, of which a command must have exactly one.
 const ACTIONS: [&str; 6] =
     ["list", "describe", "delete", "reset-offsets", "delete-offsets", "validate-regex"];
 
-/// The options that name new offsets.
+/// The options that choose the new offsets of a reset.
 pub(super) const SCENARIOS: [&str; 8] = [
     "to-offset",
     "to-datetime",
@@ -91,10 +91,10 @@ pub(super) const SCENARIOS: [&str; 8] = [
 
 const TIMEOUT_MS: u64 = 30_000;
 
-/// The timeout of a request.
+/// Returns the request timeout from `--timeout`.
 ///
 /// # Errors
-/// When the option was given several times.
+/// Fails if the option is repeated, is not a number, or is negative.
 pub(crate) fn timeout(parsed: &Parsed) -> Result<Duration> {
     parsed.single("timeout")?;
     let timeout_ms = parsed.values.number::<i64>("timeout");
@@ -107,7 +107,7 @@ pub(crate) fn timeout(parsed: &Parsed) -> Result<Duration> {
 /// Checks the combination of options.
 ///
 /// # Errors
-/// When it is not allowed, with the message of Kafka's tool.
+/// Fails with the message of Kafka's tool if the combination is not allowed.
 pub(super) fn check(values: &Values) -> Result<(), String> {
     check_values(values)?;
     if !values.has("validate-regex") && !values.provides("bootstrap-server") {
@@ -134,7 +134,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
     values.exclude("group", &["all-groups", "list"])?;
     values.exclude("topic", &["list", "describe"])?;
     if values.has("history") {
-        // Valid with and without --describe.
+        // `--history` is valid both with and without `--describe`.
         let others = ACTIONS.into_iter().filter(|action| *action != "describe");
         let others: Vec<_> = others.chain(["members", "offsets", "state", "topic"]).collect();
         values.exclude("history", &others)?;
@@ -147,7 +147,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
     Ok(())
 }
 
-/// Checks that numbers are numbers, and that no option is without effect.
+/// Checks that the numeric options are valid, and that options such as `--members` have an effect.
 pub(crate) fn check_values(values: &Values) -> Result<(), String> {
     for number in ["timeout", "to-offset", "shift-by"] {
         values.number::<i64>(number)?;

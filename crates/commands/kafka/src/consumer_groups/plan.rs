@@ -1,14 +1,14 @@
-//! The new offsets of groups.
+//! Defines the plan of an offset reset, and formats the plan as a table.
 
 use std::collections::BTreeMap;
 
 use client::TopicPartition;
 use terminal::output::{Cell, Column, Layout, Table, Width};
 
-/// Offsets of partitions, by group.
+/// The new offset of each partition, by group.
 pub(super) type Plan = BTreeMap<String, BTreeMap<TopicPartition, i64>>;
 
-/// A row for each partition of each group.
+/// Returns a table with a row for each partition of each group.
 pub fn table(plan: &Plan) -> Table {
     let rows = plan.iter().flat_map(|(group, offsets)| {
         offsets.iter().map(move |(TopicPartition { topic, partition: id }, offset)| {

@@ -1,4 +1,4 @@
-//! `--reset-offsets`: moves the offsets of groups without members, or shows where to.
+//! Implements `--reset-offsets`, which previews or commits new offsets for groups without members.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -70,7 +70,7 @@ pub(crate) fn print_plan(plan: &Plan, values: &Values, out: &mut dyn Output) -> 
     }
 }
 
-/// The new offsets of a group, committed if `--execute` was given.
+/// Computes the new offsets of a group, and commits them if `--execute` is given.
 async fn reset(
     groups: &ClusterGroups,
     values: &Values,
@@ -86,7 +86,7 @@ async fn reset(
     Ok(offsets)
 }
 
-/// The partitions whose offsets are to be moved.
+/// Returns the partitions whose offsets should be reset.
 async fn partitions(
     groups: &ClusterGroups,
     values: &Values,
@@ -164,7 +164,7 @@ pub(crate) async fn new_offsets(
     offsets
 }
 
-/// The target that the options name; none if their file has no offsets for the group.
+/// Returns the target of the reset, or `None` if `--from-file` has no offsets for the group.
 fn target(values: &Values, group: &str) -> Result<Option<ResetTarget>> {
     let number = |option| values.number::<i64>(option).map_err(Exception::illegal_argument);
     let target = if let Some(offset) = number("to-offset")? {
@@ -207,7 +207,7 @@ pub(crate) fn moment_ms(text: &str) -> Result<i64> {
     })
 }
 
-/// The moment that is this duration ago.
+/// Parses a duration, and returns the time that long ago in milliseconds since the Unix epoch.
 pub(crate) fn ago_ms(text: &str) -> Result<i64> {
     let refusal = "Text cannot be parsed to a Duration; write it as in PT1H30M or 1h30m";
     let duration = duration(text).context(refusal)?;
@@ -215,7 +215,7 @@ pub(crate) fn ago_ms(text: &str) -> Result<i64> {
     Ok(clock::wall_ms().saturating_sub(duration_ms))
 }
 
-/// Reads `PT1H30M`, as Java's `Duration` writes it, and `1h30m`.
+/// Parses a duration such as `PT1H30M`, which is the format of Java's `Duration`, or `1h30m`.
 fn duration(text: &str) -> Option<Duration> {
     parse_any_duration(&text.trim().to_lowercase())
 }

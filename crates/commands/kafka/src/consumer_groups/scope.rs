@@ -1,23 +1,22 @@
-//! The partitions that `--topic` selects: `t` is a whole topic, `t:0,1` two of its partitions.
+//! Parses the values of `--topic`: `t` selects a whole topic, and `t:0,1` selects two partitions.
 
 use std::collections::BTreeSet;
 
 use client::TopicPartition;
 use client::exception::Exception;
 
-/// The selected topics and partitions.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(crate) struct Scope {
-    /// Topics with all their partitions.
+    /// The topics of which all partitions are selected.
     pub(crate) topics: BTreeSet<String>,
     pub(crate) partitions: BTreeSet<TopicPartition>,
 }
 
 impl Scope {
-    /// Reads the values.
+    /// Parses the values of the option.
     ///
     /// # Errors
-    /// When there is a colon, and no partitions behind it.
+    /// Fails if a colon is not followed by a list of partition numbers.
     pub(crate) fn parse<'a>(values: impl Iterator<Item = &'a str>) -> Result<Self, Exception> {
         let mut scope = Self::default();
         for value in values {

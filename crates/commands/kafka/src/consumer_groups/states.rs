@@ -11,7 +11,6 @@ use terminal::output::{Cell, Output};
 
 use super::failure;
 
-/// A state that a consumer group can be in.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum State {
     PreparingRebalance,
@@ -34,7 +33,7 @@ impl State {
         Self::Reconciling,
     ];
 
-    /// The state of this name, in any case.
+    /// Parses the name of a state, ignoring case.
     pub(super) fn parse(name: &str) -> Option<Self> {
         let mut all = Self::ALL.into_iter();
         all.find(|state| state.to_string().eq_ignore_ascii_case(name))
@@ -47,7 +46,7 @@ impl fmt::Display for State {
     }
 }
 
-/// The name of a state, marked if consumers do not read in it.
+/// Returns the cell for a state. The cell is highlighted if the group is dead or rebalancing.
 pub(crate) fn state_cell(name: Option<&str>) -> Cell {
     let cell = match name {
         Some(name) => Cell::of(name),
@@ -60,10 +59,10 @@ pub(crate) fn state_cell(name: Option<&str>) -> Cell {
     }
 }
 
-/// Prints a message about the state of a group. Returns whether there are rows to print.
+/// Prints a message unless the group is stable. Returns whether there are rows to print.
 ///
 /// # Errors
-/// When nobody knows the state.
+/// Fails if the state is unknown, or if the output cannot be written.
 pub(super) fn announce(
     group: &ConsumerGroupDescription,
     row_count: usize,
@@ -81,7 +80,7 @@ pub(super) fn announce(
             return Ok(false);
         }
         Some(State::Empty) => {
-            // Keeps the order of the two streams.
+            // Flush first, so that the message appears after the earlier standard output.
             out.flush()?;
             let _ = writeln!(io::stderr(), "\nConsumer group '{id}' has no active members.");
         }

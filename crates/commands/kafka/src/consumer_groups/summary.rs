@@ -1,4 +1,4 @@
-//! `--describe --state`: a group in one row.
+//! Implements `--describe --state`, which summarizes a group in one row.
 
 use client::admin::ConsumerGroupDescription;
 use client::{Address, Node};
@@ -7,7 +7,6 @@ use terminal::output::{Cell, Column, Layout, Table, Width};
 
 use super::states::state_cell;
 
-/// The state of a group.
 #[derive(Debug)]
 pub(super) struct Summary {
     group: String,
@@ -31,7 +30,6 @@ impl Summary {
         }
     }
 
-    /// The group as a table of one row.
     pub(super) fn table(&self, is_verbose: bool) -> Table {
         let [epoch, target_epoch] = self.epochs;
         Table {

@@ -1,8 +1,8 @@
 //! `klamm consumer-perf-test` (`kafka-consumer-perf-test`): reads records as fast as possible and
 //! prints the rates.
 //!
-//! Departures from Kafka's tool: times are UTC; `--include` is for the topics that there are at the
-//! beginning; `--print-metrics` prints what this client measures.
+//! Unlike Kafka's tool, this tool prints times in UTC, and `--include` matches only the topics that
+//! exist at the start. `--print-metrics` prints the metrics of Klamm's client.
 
 mod options;
 mod progress;
@@ -41,7 +41,7 @@ const POLL: Duration = Duration::from_millis(100);
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed.
+/// Fails on invalid arguments or an I/O error. Other failures are printed to standard error.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -66,7 +66,7 @@ async fn consume(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<(
     let deadline = Some(Instant::now() + wait);
     let cluster = match cluster::connect_until(target, deadline).await {
         Ok(cluster) => cluster,
-        // No node has answered: nothing was consumed in time.
+        // No broker responded within the timeout, so report that nothing was consumed.
         Err(error) if cluster::is_retriable(&error) => {
             return conclude(plan, &Progress::new(start_ms), (start_ms, 0), out);
         }
@@ -86,13 +86,13 @@ async fn consume(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<(
         metrics_table::print(&consumer.metrics().list(), client_id, out)?;
     }
     if let Err(error) = consumer.close().await {
-        // The results are valid all the same.
+        // The results are still valid, so this failure is only a warning.
         terminal::warn(format_args!("failed to close the consumer: {error}"));
     }
     Ok(())
 }
 
-/// Prints the result. Rebalances took `rebalance_ms` of the time.
+/// Prints the final result. `rebalance_ms` is the part of the test that was spent in rebalances.
 fn conclude(
     plan: &Plan,
     progress: &Progress,
@@ -174,7 +174,6 @@ fn size_bytes(record: &ConsumerRecord) -> usize {
     parts.into_iter().flatten().map(|part| part.len()).sum()
 }
 
-/// An exception for a wrong value.
 fn illegal(message: impl Into<String>) -> anyhow::Error {
     Exception::illegal_argument(message).into()
 }

@@ -1,4 +1,4 @@
-//! The arguments of the tool: the records to read, and the properties of the consumer.
+//! Parses the arguments that select the records to read and the properties of the consumer.
 
 use std::io::Write;
 
@@ -12,7 +12,7 @@ use terminal::arguments::{OptionSpec, Values};
 use super::illegal;
 use crate::support::single_value::SingleValue;
 
-/// The client id unless a property sets it.
+/// The default of `client.id`.
 pub(super) const CLIENT_ID: &str = "perf-consumer-client";
 
 pub const TOOL: Tool = Tool {
@@ -52,7 +52,7 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-// The options that the share consumer has too.
+// The share consumer's test also uses the following options.
 pub(super) const COMMAND_CONFIG: OptionSpec =
     OptionSpec::optional("command-config", "FILE", "A properties file for the consumer.");
 pub(super) const COMMAND_PROPERTY: OptionSpec =
@@ -103,14 +103,14 @@ pub(super) struct Plan {
 #[derive(Debug)]
 pub(super) enum Topics {
     Named(String),
-    /// The whole name.
+    /// The topics whose whole name matches the pattern.
     Matching(FastestPattern),
 }
 
 /// Checks the combination of options.
 ///
 /// # Errors
-/// When it is not allowed, with the message of Kafka's tool.
+/// Fails with the message of Kafka's tool if the combination is not allowed.
 pub(super) fn check(values: &Values) -> Result<(), String> {
     for [one, other] in [["topic", "include"], ["messages", "num-records"]] {
         if values.has(one) == values.has(other) {
@@ -122,10 +122,10 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
 }
 
 impl Plan {
-    /// Reads the values.
+    /// Reads the plan from the arguments.
     ///
     /// # Errors
-    /// When one of them is none that the option takes.
+    /// Fails if an option has an invalid value.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let values = &parsed.values;
         let topics = match parsed.single("include")? {
@@ -158,10 +158,10 @@ impl Plan {
     }
 }
 
-/// The properties of the consumer. Deprecated options cause a warning.
+/// Returns the properties of the consumer, and prints a warning for each deprecated option.
 ///
 /// # Errors
-/// When a file cannot be read.
+/// Fails if the properties file cannot be read, or if a value is invalid.
 pub(super) fn target(values: &Values, out: &mut dyn Write) -> Result<Target> {
     let mut target = common_target(values, "max.partition.fetch.bytes", out)?;
     let reset = if values.has("from-latest") { "latest" } else { "earliest" };
@@ -176,7 +176,7 @@ pub(super) fn target(values: &Values, out: &mut dyn Write) -> Result<Target> {
     Ok(target)
 }
 
-/// The properties for both kinds of consumer. `--fetch-size` sets `fetch_size_key`.
+/// Returns the properties common to both kinds of consumer. `--fetch-size` sets `fetch_size_key`.
 pub(super) fn common_target(
     values: &Values,
     fetch_size_key: &str,

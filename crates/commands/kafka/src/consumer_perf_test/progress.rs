@@ -1,12 +1,10 @@
-//! Counts of the records that were read, from which reports are made.
-//!
-//! Not the job of this module: how that is printed (`report`).
+//! Counts the consumed records and bytes, and computes the rates that `report` prints.
 
 use terminal::measures::mebibytes;
 
 use super::report::{Rates, Report, Time};
 
-/// The totals, and the totals at the last report.
+/// The current totals, and the totals at the time of the last report.
 #[derive(Debug)]
 pub(super) struct Progress {
     pub(super) record_count: u64,
@@ -21,7 +19,7 @@ struct Reported {
     at_ms: i64,
 }
 
-/// The time of a test, and the part of it without partitions.
+/// The start and end of a test, and the time during which the consumer had no partitions.
 #[derive(Debug)]
 pub(super) struct Total {
     pub(super) start_ms: i64,
@@ -38,13 +36,12 @@ impl Progress {
         }
     }
 
-    /// Adds a record.
     pub(super) fn add(&mut self, size_bytes: usize) {
         self.record_count += 1;
         self.bytes += size_bytes as u64;
     }
 
-    /// The report about the records since the last one.
+    /// Returns a report with the rates since the previous report, and starts a new interval.
     pub(super) fn report(&mut self, now_ms: i64, rebalance_ms: i64) -> Report {
         let elapsed_ms = now_ms - self.reported.at_ms;
         let fetch_ms = elapsed_ms - rebalance_ms;
@@ -68,12 +65,12 @@ impl Progress {
         }
     }
 
-    /// The time of the last report, or the start.
+    /// Returns the time of the last report, or the start time if there has been no report.
     pub(super) fn report_ms(&self) -> i64 {
         self.reported.at_ms
     }
 
-    /// The report about all records.
+    /// Returns the report for the whole test.
     pub(super) fn total(&self, total: &Total) -> Report {
         let Total { start_ms, end_ms, rebalance_ms } = *total;
         let fetch_ms = end_ms - start_ms - rebalance_ms;

@@ -7,7 +7,7 @@ use client::group::Partitions;
 use net::clock;
 use protocol::sync::lock;
 
-/// The assigned partitions, and the time without any.
+/// A rebalance listener that tracks the assigned partitions and the time spent without any.
 #[derive(Debug, Clone)]
 pub(super) struct Rebalances(Arc<Mutex<State>>);
 
@@ -34,7 +34,7 @@ impl Rebalances {
         self.state().total_ms
     }
 
-    /// The time without partitions since the last call.
+    /// Returns the time that the consumer has spent without partitions since the previous call.
     pub(super) fn take_since_report_ms(&self) -> i64 {
         std::mem::take(&mut self.state().since_report_ms)
     }

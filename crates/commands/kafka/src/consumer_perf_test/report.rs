@@ -1,4 +1,4 @@
-//! Reports about records that were read: a line of text as in Kafka's tool, or JSON.
+//! Prints a throughput report as JSON, or as a line of text in the format of Kafka's tool.
 
 use std::io;
 
@@ -7,26 +7,25 @@ use terminal::json_line::Object;
 use terminal::measures::decimal;
 use terminal::output::Output;
 
-/// The amount of records and the rates.
 #[derive(Debug, PartialEq)]
 pub(super) struct Report {
     pub(super) time: Time,
-    /// Since the start, as `record_count`.
+    /// The total since the start of the test. `record_count` is also such a total.
     pub(super) mebibytes: f64,
     pub(super) record_count: u64,
     pub(super) rates: Rates,
-    /// The time without partitions.
+    /// The time during which the consumer had no partitions.
     pub(super) rebalance_ms: i64,
-    /// The rest of the time.
+    /// The elapsed time minus `rebalance_ms`.
     pub(super) fetch_ms: i64,
     /// The rates over `fetch_ms`.
     pub(super) fetch_rates: Rates,
 }
 
-/// The time of the report, in milliseconds since 1970.
+/// The time of the report, in milliseconds since the Unix epoch.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Time {
-    /// A report during the test, with the rates since the one before.
+    /// A report during the test, with the rates since the previous report.
     Now(i64),
     /// The report about the whole test.
     Whole { start_ms: i64, end_ms: i64 },
@@ -49,17 +48,17 @@ pub(super) fn header(is_detailed: bool) -> String {
 }
 
 impl Report {
-    /// Prints the report; `dates` is the format of times in the text.
+    /// Prints the report. `dates` formats the times in text output.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the output cannot be written.
     pub(super) fn print(&self, dates: &DateFormat, out: &mut dyn Output) -> io::Result<()> {
         out.rows([self.object()], || format!("{}\n", self.text(dates)))
     }
 
     fn text(&self, dates: &DateFormat) -> String {
         let times = match self.time {
-            // The id of the only thread.
+            // The second column is the thread id, which is always 0 because there is one consumer.
             Time::Now(now_ms) => [dates.format(now_ms), "0".to_owned()],
             Time::Whole { start_ms, end_ms } => [start_ms, end_ms].map(|ms| dates.format(ms)),
         };

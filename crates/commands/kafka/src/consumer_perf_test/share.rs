@@ -1,8 +1,8 @@
-//! `klamm share-consumer-perf-test` (`kafka-share-consumer-perf-test`): members of a share group
-//! accept records as fast as possible, and the rates are printed.
+//! `klamm share-consumer-perf-test` (`kafka-share-consumer-perf-test`): runs members of a share
+//! group that accept records as fast as possible, and prints the rates.
 //!
-//! Departures from Kafka's tool: times are UTC; the consumers are tasks on one thread; the timeout
-//! applies to all of them together; `--print-metrics` prints the totals of each.
+//! Unlike Kafka's tool, this tool prints times in UTC, and runs the consumers as tasks on one
+//! thread with a shared timeout. `--print-metrics` prints only the totals of each consumer.
 
 use std::io;
 use std::process::ExitCode;
@@ -63,7 +63,7 @@ pub const TOOL: Tool = Tool {
 const HEADER: &str = "start.time, end.time, data.consumed.in.MB, MB.sec, nMsg.sec, \
                       data.consumed.in.nMsg, fetch.time.ms";
 
-/// The totals at a time, in milliseconds since 1970.
+/// The totals at the time `at_ms`, which is in milliseconds since the Unix epoch.
 #[derive(Debug, Clone, Copy, Default)]
 struct Totals {
     record_count: u64,
@@ -84,7 +84,7 @@ type Accepted = (usize, client::Result<(u64, u64)>);
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are invalid. Later failures are printed.
+/// Fails on invalid arguments or an I/O error. Other failures are printed to standard error.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     let values = &parsed.values;
@@ -177,7 +177,7 @@ async fn accept_all(
     consumer.close().await;
 }
 
-/// Returns the totals when the requested records have arrived, or none has for `wait`.
+/// Returns the totals once the requested records have arrived, or no record has arrived for `wait`.
 async fn count_records(
     plan: &Plan,
     wait: Duration,

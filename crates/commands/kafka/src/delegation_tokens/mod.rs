@@ -1,8 +1,8 @@
 //! `klamm delegation-tokens` (`kafka-delegation-tokens`): creates, renews, expires and describes
 //! delegation tokens (KIP-48).
 //!
-//! Departures from Kafka's tool: dates are in UTC, and `--describe` without an owner lists all
-//! tokens that the user may see. Kafka's tool sends an empty list of owners, which matches none.
+//! Unlike Kafka's tool, this tool prints dates in UTC, and `--describe` without an owner lists all
+//! tokens that the user may see. Kafka's tool sends an empty list of owners, which matches nothing.
 
 mod options;
 
@@ -42,7 +42,7 @@ const COLUMNS: [(&str, usize); 8] = [
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; later failures are printed as Kafka's tool does.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read_checked(&call.program, &call.arguments, options::check)?;
     if parsed.values.has("version") {
@@ -101,7 +101,7 @@ fn calling(verb: &str, hmac: &str, period_ms: i64) -> String {
     format!("Calling {verb} token operation with hmac :{hmac} , {verb}-time-period :{period_ms}")
 }
 
-/// Kafka's tool does not end this line.
+/// Prints the new expiry date. As in Kafka's tool, no newline follows the text.
 fn print_expiry(verb: &str, expiry_ms: i64, out: &mut dyn Output) -> Result<()> {
     let text = || format!("Completed {verb} operation. New expiry date : {}", date(expiry_ms));
     Ok(out.rows([Object::new().with("expiryTimestamp", expiry_ms)], text)?)
@@ -149,7 +149,8 @@ fn date(at_ms: i64) -> String {
     DateFormat::new("yyyy-MM-dd'T'HH:mm").expect("the pattern is valid").format(at_ms)
 }
 
-/// None for a negative period, which selects the default.
+/// Returns `None` for a negative period. `None` selects the broker's default, except that it makes
+/// `--expire` remove the token immediately.
 fn period(ms: i64) -> Option<Duration> {
     u64::try_from(ms).ok().map(Duration::from_millis)
 }

@@ -62,7 +62,7 @@ const ACTIONS: [(&str, &[&str], &[&str]); 4] = [
     ("describe", &[], &[RENEWAL, LIFETIME, "hmac", EXPIRY]),
 ];
 
-/// The action of a call. Periods are as they were typed.
+/// The action of a command. Periods keep the values that the user gave, including negative values.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Action {
     Create { owner: Option<Principal>, renewers: Vec<Principal>, lifetime_ms: i64 },
@@ -86,7 +86,7 @@ pub(super) fn check(values: &Values) -> Result<(), String> {
 
 impl Action {
     /// # Errors
-    /// When a principal, an HMAC or a number is malformed.
+    /// Fails if a principal, an HMAC or a number is malformed.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let values = &parsed.values;
         let period_ms = |option| -> Result<i64> {
@@ -109,7 +109,7 @@ impl Action {
         })
     }
 
-    /// The name of its request in Kafka's admin client.
+    /// Returns the name of this action's request in Kafka's admin client.
     pub(super) const fn call_name(&self) -> &'static str {
         match self {
             Self::Create { .. } => "createDelegationToken",

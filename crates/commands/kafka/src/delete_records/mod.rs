@@ -1,5 +1,5 @@
-//! `klamm delete-records` (`kafka-delete-records`): deletes the first records of partitions, up to
-//! offsets in a file.
+//! `klamm delete-records` (`kafka-delete-records`): deletes the records of partitions below the
+//! offsets that a JSON file specifies.
 
 mod offsets;
 
@@ -40,13 +40,13 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// The new first offset of a partition, or the reason why nothing was deleted.
+/// The new log start offset of a partition, or the reason why nothing was deleted.
 type Outcome = Result<i64, Exception>;
 
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails on invalid arguments or an I/O error. Other failures are printed as in Kafka's tool.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -70,7 +70,6 @@ fn delete(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     })
 }
 
-/// A row for each partition.
 fn table(outcomes: &BTreeMap<TopicPartition, Outcome>) -> Table {
     const PLAIN: Width = Width::Fixed(0);
     let rows = outcomes.iter().map(|(partition, outcome)| {

@@ -1,6 +1,6 @@
-//! The file with the offsets up to which records are deleted: JSON of version 1.
+//! Parses the JSON file (version 1) with the offsets below which records are deleted.
 //!
-//! Messages are those of Apache Kafka's tool, but for values of the wrong kind.
+//! The error messages match those of Kafka's tool, except for values of the wrong type.
 
 use std::collections::BTreeMap;
 
@@ -9,10 +9,10 @@ use client::TopicPartition;
 
 use crate::support::json_file;
 
-/// The offset for each partition.
+/// Returns the offset for each partition in the file.
 ///
 /// # Errors
-/// When the text is not such a file, or names a partition twice.
+/// Fails if the text does not have the expected format, or if it names a partition twice.
 pub(super) fn parse(text: &str) -> Result<BTreeMap<TopicPartition, i64>> {
     let json = json_file::parse(text, "The input string is not a valid JSON")?;
     let file = json.root_of_version_1()?;

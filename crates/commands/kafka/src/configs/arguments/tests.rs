@@ -1,4 +1,4 @@
-//! Combinations of arguments: their meaning, and the errors.
+//! Tests the meaning of combinations of arguments, and the errors for invalid combinations.
 
 use super::*;
 use crate::configs::entities::EntityType;

@@ -1,4 +1,4 @@
-//! Changes of quotas that are accepted, and the text of quotas.
+//! Tests which quota changes are accepted, and how quotas are printed.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! Combinations of arguments that are accepted, and those that are refused.
+//! Tests which combinations of arguments are accepted, and which are rejected.
 
 use super::*;
 use crate::testing::words;
