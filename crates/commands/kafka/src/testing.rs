@@ -6,12 +6,12 @@ use terminal::arguments::Values;
 use terminal::arguments::argparse::{Parsed, Subcommand};
 use terminal::output::Output;
 
-/// The arguments in a line without quotes.
+/// Splits a command line at whitespace. Quotes are not supported.
 pub(crate) fn words(line: &str) -> Vec<String> {
     line.split_whitespace().map(str::to_owned).collect()
 }
 
-/// The options in a line that the tool accepts.
+/// Parses a command line, and panics if the tool rejects it.
 pub(crate) fn values_of(tool: &'static Subcommand, line: &str) -> Values {
     match tool.parse("tool", &words(line)) {
         Ok(Parsed::Run { values, .. }) => values,
@@ -19,7 +19,7 @@ pub(crate) fn values_of(tool: &'static Subcommand, line: &str) -> Values {
     }
 }
 
-/// The output, or the message of the error.
+/// Runs `print`, and returns its output or its error message.
 pub(crate) fn printed(print: impl FnOnce(&mut dyn Output) -> Result<()>) -> String {
     let mut out = Vec::new();
     match print(&mut out) {

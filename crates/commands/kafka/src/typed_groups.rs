@@ -78,7 +78,7 @@ impl TypedGroups {
         Ok(out.rows(table.objects(), || ids.collect())?)
     }
 
-    /// Checks the type first, because DeleteGroups deletes a group of any type.
+    /// Deletes groups. The type is checked first, because DeleteGroups deletes a group of any type.
     pub(super) async fn delete(self, admin: &Admin, ids: Vec<String>) -> Result<Outcomes<String>> {
         let (listed, name) = (self.list(admin, &[]).await?, self.group_type.name());
         let (mut empty, mut results) = (Vec::new(), Outcomes::new());
@@ -102,14 +102,14 @@ impl TypedGroups {
     }
 
     pub(super) fn warn_of_no_members(self, id: &str, out: &mut dyn Output) -> io::Result<()> {
-        // Keeps the order of the two streams.
+        // Flush first, so that standard output and standard error appear in order.
         out.flush()?;
         let name = self.group_type.name();
         let _ = writeln!(io::stderr(), "\n{name} group '{id}' has no active members.");
         Ok(())
     }
 
-    /// The groups in these states, or in any state.
+    /// Lists the groups of this type that are in `states`. An empty `states` selects all states.
     async fn list(self, admin: &Admin, states: &[&str]) -> Result<Vec<GroupListing>> {
         Ok(admin.list_groups(&[self.group_type], states).await.map_err(execution_failure)?)
     }

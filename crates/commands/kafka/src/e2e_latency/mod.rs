@@ -1,7 +1,7 @@
-//! `klamm e2e-latency` (`kafka-e2e-latency`): sends records one by one, reads each back, and
-//! measures the time.
+//! `klamm e2e-latency` (`kafka-e2e-latency`): sends records one at a time, reads each record back,
+//! and measures the latency.
 //!
-//! Departure from Kafka's tool: its consumer leaves a group behind, this one belongs to none.
+//! Kafka's tool leaves a consumer group behind. The consumer of this tool joins no group.
 
 mod options;
 
@@ -28,13 +28,13 @@ pub use options::TOOL;
 /// The longest wait for a record.
 const POLL: Duration = Duration::from_secs(60);
 
-/// The number of records between two reports.
+/// The number of records between two progress reports.
 const PROGRESS: usize = 1000;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(plan) = options::read(call, out)? else {
         return print_version(out);
@@ -60,7 +60,7 @@ async fn measure(plan: &Plan, mut target: Target, out: &mut dyn Output) -> Resul
     consumer.assign((0..count).map(|index| TopicPartition::new(&plan.topic, index)))?;
     let partitions = consumer.assignment();
     partitions.iter().try_for_each(|partition| consumer.seek(partition, SeekTo::End))?;
-    // The end as of now, not as of the first record.
+    // Resolve the end offsets now. A later lookup would skip the first record that is sent.
     for partition in &partitions {
         consumer.position(partition).await?;
     }
@@ -95,7 +95,7 @@ async fn create(topic: &str, cluster: &Cluster, out: &mut dyn Output) -> Result<
     failure::first_failure(admin.create_topics(&[NewTopic::new(topic, 1, 1)]).await)
 }
 
-/// The next records; it is an error if none come.
+/// Polls for the next records, and fails if no record arrives within the timeout.
 async fn next(consumer: &mut Consumer) -> Result<Vec<ConsumerRecord>> {
     let records = consumer.poll(POLL).await?;
     if records.is_empty() {
@@ -105,7 +105,7 @@ async fn next(consumer: &mut Consumer) -> Result<Vec<ConsumerRecord>> {
     Ok(records)
 }
 
-/// Checks that the record that came is the one that was sent.
+/// Checks that the consumer has received exactly the record that was sent.
 fn check(sent: &Record, received: &[ConsumerRecord]) -> Result<()> {
     let text =
         |bytes: Option<&[u8]>| String::from_utf8_lossy(bytes.unwrap_or_default()).into_owned();
@@ -130,13 +130,12 @@ fn check(sent: &Record, received: &[ConsumerRecord]) -> Result<()> {
     }
 }
 
-/// One of the records as JSON.
+/// Returns the progress report for one record as JSON.
 fn progress(index: usize, latency_ms: f64) -> Object {
     let object = Object::new().with("isSummary", false);
     object.with("record", index).with("latencyMs", latency_ms)
 }
 
-/// Statistics of all latencies.
 struct Summary {
     record_count: usize,
     average_ms: f64,

@@ -1,4 +1,4 @@
-//! The arguments of the tool: options, or words in a fixed order as in older releases.
+//! The arguments of the tool: named options, or the positional arguments of older Kafka releases.
 
 use std::io::Write;
 
@@ -49,11 +49,10 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// The names of the words, in their order.
-const WORDS: [&str; 6] =
+/// The option names that the positional arguments stand for, in order.
+const POSITIONALS: [&str; 6] =
     ["bootstrap-server", "topic", "num-records", "producer-acks", "record-size", "command-config"];
 
-/// The test to run.
 #[derive(Debug)]
 pub(super) struct Plan {
     /// The options that name the cluster.
@@ -61,25 +60,24 @@ pub(super) struct Plan {
     pub(super) topic: String,
     pub(super) record_count: usize,
     pub(super) acks: String,
-    /// The path of a properties file.
     pub(super) file: Option<String>,
     key_bytes: usize,
     value_bytes: usize,
     header_count: usize,
     header_key_bytes: usize,
-    /// None for headers without values.
+    /// `None` if the header values are null.
     header_value_bytes: Option<usize>,
 }
 
-/// Reads the arguments; a warning about their form is printed. Returns none for `--version`.
+/// Reads the arguments, and warns if they are positional. Returns `None` for `--version`.
 ///
 /// # Errors
-/// When they are no test, in the words of Kafka's tool.
+/// Fails with the message of Kafka's tool if the arguments are invalid.
 pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
     let mut arguments = call.arguments.clone();
     if !arguments.iter().any(|argument| argument.starts_with("--")) {
         let count = arguments.len();
-        if !(WORDS.len() - 1..=WORDS.len()).contains(&count) {
+        if !(POSITIONALS.len() - 1..=POSITIONALS.len()).contains(&count) {
             bail!(
                 "Invalid number of arguments. Expected 5 or 6 positional arguments, but got \
                  {count}. Usage: bootstrap-server topic num-records producer-acks record-size \
@@ -92,7 +90,7 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
              5.0. Please use named arguments instead: --bootstrap-server, --topic, --num-records, \
              --producer-acks, --record-size, --command-config"
         )?;
-        let words = WORDS.iter().zip(arguments);
+        let words = POSITIONALS.iter().zip(arguments);
         arguments = words.map(|(name, word)| format!("--{name}={word}")).collect();
     }
     let parsed = TOOL.read(&call.program, &arguments)?;
@@ -140,7 +138,7 @@ pub(super) fn read(call: &Call, out: &mut dyn Write) -> Result<Option<Plan>> {
 }
 
 impl Plan {
-    /// The record number `index`. Each part of it repeats one letter.
+    /// Builds record number `index`, whose key, value and headers all repeat one letter.
     pub(super) fn record(&self, index: usize) -> Record {
         let letter = char::from(b'A' + (index % 26) as u8);
         let text = |bytes: usize| letter.to_string().repeat(bytes);

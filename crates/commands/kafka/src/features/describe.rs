@@ -1,5 +1,4 @@
-//! The features as a node describes them: the levels that it supports, and the finalized level of
-//! the cluster.
+//! `describe`: prints the feature levels that a node supports, and the cluster's finalized levels.
 
 use anyhow::{Result, bail};
 use client::admin::FeatureMetadata;
@@ -9,7 +8,7 @@ use target::Target;
 use target::cluster::{self, FirstCall};
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-/// Describes the features of any node, or of the one with this id.
+/// Describes the features of the node `node_id`, or of an arbitrary node if no id is given.
 pub(super) fn run(target: &Target, node_id: Option<i32>, out: &mut dyn Output) -> Result<()> {
     if let Some(id) = node_id.filter(|id| *id < 0) {
         bail!("Invalid node id {id}: must be non-negative.");
@@ -47,7 +46,7 @@ fn table(features: &FeatureMetadata) -> Table {
     }
 }
 
-/// The name of a level; only those of `metadata.version` have names.
+/// Returns the name of a `metadata.version` level, or the number of any other feature's level.
 fn level_name(feature: &str, level: i16) -> String {
     if feature != METADATA_VERSION {
         return level.to_string();

@@ -1,4 +1,4 @@
-//! The dependencies of feature levels, which no cluster is asked for.
+//! `feature-dependencies`: prints the dependencies of feature levels without contacting a cluster.
 
 use anyhow::{Context, Result};
 use terminal::output::Output;

@@ -1,5 +1,5 @@
-//! `klamm features` (`kafka-features`): describes and changes the features of the cluster, and
-//! looks features up.
+//! `klamm features` (`kafka-features`): describes and changes the feature levels of a cluster, and
+//! looks up their defaults and dependencies.
 
 mod describe;
 mod lookup;
@@ -22,10 +22,10 @@ use crate::support::outcome;
 pub use options::TOOL;
 use update::Update;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When nothing can be printed; what else fails is printed as Kafka's tool does.
+/// Fails only on an I/O error, such as a closed output.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let outcome = execute(call, out).map_err(|error| match error.downcast_ref() {
         Some(UsageError { message, .. }) => {

@@ -1,4 +1,4 @@
-//! A change of the levels of features: read from the arguments, sent, and reported.
+//! `upgrade`, `downgrade` and `disable`: change feature levels, and report the outcomes.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -16,7 +16,6 @@ use terminal::json_line::Object;
 
 use crate::support::json_fields::JsonFields;
 
-/// New levels of features.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Update {
     /// The subcommand, for messages.
@@ -26,14 +25,13 @@ pub(super) struct Update {
     is_dry_run: bool,
 }
 
-/// The outcome for each feature.
 pub(super) type Outcomes = BTreeMap<String, Result<(), Exception>>;
 
 impl Update {
-    /// Reads the arguments of `upgrade`, `downgrade` or `disable`. Deprecated ones cause a warning.
+    /// Reads the arguments of `upgrade`, `downgrade` or `disable`, and warns of deprecated options.
     ///
     /// # Errors
-    /// When they contradict each other or name no feature.
+    /// Fails if the arguments are invalid, contradict each other, or name no feature.
     pub(super) fn parse(verb: &str, values: &Values, out: &mut dyn Write) -> Result<Self> {
         let upgrade_type = match (verb, values.has("unsafe")) {
             ("upgrade", _) => UpgradeType::Upgrade,
@@ -92,10 +90,10 @@ impl Update {
         }
     }
 
-    /// Sends the change to the active controller, or to a broker, which forwards it.
+    /// Sends the update to the active controller, or to a broker that forwards the update.
     ///
     /// # Errors
-    /// When nobody can be asked; what the controller refuses is an outcome.
+    /// Fails if connecting fails without a Kafka exception. Every exception becomes an outcome.
     pub(super) async fn perform(&self, target: &Target) -> Result<Outcomes> {
         let first = FirstCall::new("updateFeatures");
         let admin = match cluster::admin_with_controller(target, first).await {
@@ -116,7 +114,6 @@ impl Update {
         self.verb == "disable"
     }
 
-    /// An object for each feature.
     pub(super) fn objects(&self, outcomes: &Outcomes) -> impl Iterator<Item = Object> {
         outcomes.iter().map(|(name, outcome)| {
             Object::new()
@@ -127,7 +124,7 @@ impl Update {
         })
     }
 
-    /// A line for each feature.
+    /// Returns the text of Kafka's tool, with a line for each feature.
     pub(super) fn report(&self, outcomes: &Outcomes) -> String {
         let verb = &self.verb;
         let mut text = String::new();
@@ -149,7 +146,6 @@ impl Update {
         text
     }
 
-    /// The new level of a feature.
     fn level(&self, feature: &str) -> i16 {
         self.levels.get(feature).copied().unwrap_or(0)
     }
@@ -163,10 +159,10 @@ impl Update {
     }
 }
 
-/// Reads `feature=level`.
+/// Parses `feature=level`.
 ///
 /// # Errors
-/// When it is not like this.
+/// Fails if the equals sign is missing or the level is not a 16-bit integer.
 pub(super) fn name_and_level(given: &str) -> Result<(&str, i16)> {
     let Some((name, level)) = given.split_once('=') else {
         bail!("Can't parse feature=level string {given}: equals sign not found.");

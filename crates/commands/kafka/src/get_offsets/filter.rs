@@ -1,4 +1,4 @@
-//! The partitions that the arguments select: patterns of topics, each with its partitions.
+//! Selects partitions by topic patterns and partition numbers.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -7,7 +7,7 @@ use client::exception::Exception;
 
 use crate::support::topic_pattern::TopicPattern;
 
-/// Patterns, of which one has to match a partition.
+/// A list of rules. The filter selects a partition if any rule matches the partition.
 #[derive(Debug)]
 pub(super) struct Filter {
     rules: Vec<Rule>,
@@ -26,10 +26,10 @@ enum Partitions {
 }
 
 impl Filter {
-    /// A pattern of topics and a list of partitions; what is left out is not looked at.
+    /// Builds a filter from `--topic` and `--partitions`. An omitted option matches everything.
     ///
     /// # Errors
-    /// When the pattern is none, or something in the list is no number.
+    /// Fails if the topic is not a regular expression, or a partition is not a number.
     pub(super) fn of_topic(
         topic: Option<&str>,
         partitions: Option<&str>,
@@ -50,13 +50,13 @@ impl Filter {
         Ok(Self { rules })
     }
 
-    /// Patterns of topics with commas between them, each with a partition, a range of partitions
-    /// or nothing behind a colon.
+    /// Parses `--topic-partitions`, a comma-separated list of topic patterns. A colon and a
+    /// partition or a range of partitions may follow each pattern.
     ///
     /// # Errors
-    /// When it is not like this.
+    /// Fails if a pattern, a partition or a range is invalid.
     pub(super) fn of_patterns(text: &str) -> Result<Self, Exception> {
-        // As Java's split, it drops empty pieces at the end.
+        // Drop empty entries at the end, as Java's `split` does.
         let text = match text.trim_end_matches(',') {
             "" => &text[..0],
             rest => rest,
@@ -65,7 +65,6 @@ impl Filter {
         Ok(Self { rules })
     }
 
-    /// Whether the filter selects this partition.
     pub(super) fn allows(&self, topic: &str, partition: i32) -> bool {
         let mut rules = self.rules.iter();
         rules.any(|rule| rule.topic.allows(topic, false) && rule.partitions.contains(partition))

@@ -1,5 +1,5 @@
-//! `klamm get-offsets` (`kafka-get-offsets`): prints offsets of partitions: the first, the last, or
-//! by timestamp.
+//! `klamm get-offsets` (`kafka-get-offsets`): prints offsets of partitions, such as the earliest
+//! offset, the latest offset, or the offset for a timestamp.
 
 mod filter;
 
@@ -60,10 +60,10 @@ pub const TOOL: Tool = Tool {
 /// The client id of Kafka's tool.
 const CLIENT_ID: &str = "GetOffsetShell";
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if call.arguments.is_empty() {
         return Err(TOOL.refusal(&call.program, TOOL.about).into());
@@ -148,17 +148,18 @@ fn offset_spec(text: &str) -> Result<OffsetSpec> {
     Ok(spec)
 }
 
-/// The selected partitions.
 fn partitions(
     known: &[Arc<Topic>],
     filter: &Filter,
     exclude_internal: bool,
 ) -> Vec<TopicPartition> {
     let topics = known.iter().filter(|topic| !(exclude_internal && topic.is_internal));
-    let all = topics.flat_map(|topic| topic.partitions.iter().map(|it| (&*topic.name, it.index)));
-    let meant = all.filter(|(topic, id)| filter.allows(topic, *id));
-    let mut partitions: Vec<_> = meant.map(|(topic, id)| TopicPartition::new(topic, id)).collect();
-    // Sorted as text, as in Kafka's tool, so that partition 10 comes before 2.
+    let all = topics
+        .flat_map(|topic| topic.partitions.iter().map(|partition| (&*topic.name, partition.index)));
+    let selected = all.filter(|(topic, id)| filter.allows(topic, *id));
+    let mut partitions: Vec<_> =
+        selected.map(|(topic, id)| TopicPartition::new(topic, id)).collect();
+    // Kafka's tool sorts the names as text, so partition 10 comes before partition 2.
     partitions.sort_by_cached_key(TopicPartition::to_string);
     partitions
 }

@@ -1,4 +1,4 @@
-//! Groups, the filter for them, and their table.
+//! Filters a list of groups, and formats the list as a table.
 
 use client::admin::{GroupListing, GroupType};
 use terminal::output::{Cell, Column, Layout, Table, Width};
@@ -6,12 +6,11 @@ use terminal::words::printable;
 
 use crate::consumer_groups::state_cell;
 
-/// The filter that the arguments describe.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Filter {
-    /// Groups of a type and a protocol, if these are named.
+    /// Selects groups by type and by protocol. `None` matches any value.
     Of(Option<GroupType>, Option<String>),
-    /// Groups with consumers or with offsets only, whatever the type.
+    /// Selects groups of any type that have consumers or that only store offsets.
     Consumers,
 }
 

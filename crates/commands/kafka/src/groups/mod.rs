@@ -1,7 +1,6 @@
 //! `klamm groups` (`kafka-groups`): lists the groups of all types.
 //!
-//! Departure from Kafka's tool: groups come in the order of their ids, where Kafka's tool has no
-//! fixed order.
+//! This tool sorts the groups by id, whereas Kafka's tool has no fixed order.
 
 mod listing;
 
@@ -49,10 +48,10 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = read(call)?;
     if parsed.values.has("version") {

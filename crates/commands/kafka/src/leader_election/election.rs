@@ -9,10 +9,10 @@ use terminal::json_line::Object;
 
 use crate::support::json_fields::JsonFields;
 
-/// Whether the election was needed, or the reason why it failed.
+/// True if a leader was elected, false if no election was needed, or the reason for the failure.
 pub(super) type Outcome = Result<bool, Exception>;
 
-/// The election type with this name, in any case.
+/// Parses the name of an election type, ignoring case.
 pub(super) fn parse_type(name: &str) -> Option<ElectionType> {
     let mut all = [ElectionType::Preferred, ElectionType::Unclean].into_iter();
     all.find(|kind| type_name(*kind).eq_ignore_ascii_case(name))
@@ -25,7 +25,6 @@ const fn type_name(kind: ElectionType) -> &'static str {
     }
 }
 
-/// An object for each partition.
 pub(super) fn objects(
     kind: ElectionType,
     outcomes: &BTreeMap<TopicPartition, Outcome>,
@@ -38,7 +37,7 @@ pub(super) fn objects(
     })
 }
 
-/// The text of Kafka's tool.
+/// Formats the outcomes as Kafka's tool does.
 pub(super) fn report(kind: ElectionType, outcomes: &BTreeMap<TopicPartition, Outcome>) -> String {
     let kind = type_name(kind);
     let ended = |wanted: Outcome| {

@@ -1,7 +1,6 @@
-//! `klamm leader-election` (`kafka-leader-election`): elects the preferred leaders of partitions,
-//! or any.
+//! `klamm leader-election` (`kafka-leader-election`): starts preferred or unclean leader elections.
 //!
-//! Departure from Kafka's tool: partitions are named in their order.
+//! Unlike Kafka's tool, this tool prints the partitions in sorted order.
 
 mod election;
 mod options;
@@ -29,10 +28,10 @@ use crate::support::{json_file, outcome};
 use election::Outcome;
 pub use options::TOOL;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -77,7 +76,8 @@ fn elect(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     Ok(())
 }
 
-/// The failure of the whole request. Two reasons are printed to standard output too.
+/// Returns the error to report when the whole request has failed. A timeout or an authorization
+/// failure is also printed to standard output.
 fn request_failure(error: Error, out: &mut dyn Output) -> Result<Error> {
     let class = failure::find_exception(&error).map_or("", |exception| exception.class);
     let message = match class {
@@ -89,7 +89,7 @@ fn request_failure(error: Error, out: &mut dyn Output) -> Result<Error> {
     Ok(anyhow!(message))
 }
 
-/// The partitions that are named; none for all.
+/// Returns the partitions that the arguments name, or `None` for all partitions.
 fn partitions(parsed: &Parsed) -> Result<Option<BTreeSet<TopicPartition>>> {
     if let Some(path) = parsed.single("path-to-json-file")? {
         let text = json_file::text(path);

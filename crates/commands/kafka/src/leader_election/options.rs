@@ -1,4 +1,4 @@
-//! The options of the tool, and the checks which of them exclude each other.
+//! The options of the tool, and their valid combinations.
 
 use anyhow::{Result, bail};
 use client::admin::ElectionType;
@@ -41,17 +41,17 @@ pub const TOOL: Tool = Tool {
 /// The options that select partitions.
 const SCOPES: [&str; 3] = ["topic", "all-topic-partitions", "path-to-json-file"];
 
-/// The errors that Kafka's tool prints with its help; [`check`] has the others.
+/// Returns the conflict that Kafka's tool prints with its help. [`check`] finds all other errors.
 pub(super) fn clash(values: &Values) -> Option<String> {
     let is_complete = values.provides("bootstrap-server") && values.has("election-type");
     let clash = values.exclude("admin.config", &["command-config"]);
     clash.err().filter(|_| is_complete)
 }
 
-/// Checks the combination of options. Returns the kind of election.
+/// Checks the combination of options, and returns the election type.
 ///
 /// # Errors
-/// When they do not, in the words of Kafka's tool.
+/// Fails with the message of Kafka's tool if the combination or the election type is invalid.
 pub(super) fn check(parsed: &Parsed) -> Result<ElectionType> {
     let has = |option: &str| parsed.values.provides(option);
     let required = ["bootstrap-server", "election-type"];

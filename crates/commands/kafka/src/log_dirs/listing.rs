@@ -1,5 +1,5 @@
-//! Log directories as JSON: all in one line as in Kafka's tool, or an object for each directory.
-//! The order is that of the names, where Kafka's is that of a hash table.
+//! Formats log directories as JSON, either in one line as Kafka's tool does, or as one object per
+//! directory. Entries are sorted by name, whereas Kafka's tool prints them in hash table order.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +16,7 @@ pub(super) type Brokers = BTreeMap<i32, BTreeMap<String, Directory>>;
 /// A log directory, or the reason why it could not be described.
 pub(super) type Directory = Result<LogDirDescription, Exception>;
 
-/// The directory as in Kafka's tool, where the error is the class of the exception.
+/// Formats a directory as Kafka's tool does, with the exception's class in the field `error`.
 fn directory_json(directory: &Directory, path: &str, topics: &BTreeSet<String>) -> String {
     let replicas = replicas_of(directory, topics).map(|(partition, replica)| {
         with_state(Object::new().with("partition", partition.to_string()), replica).finish()
@@ -36,7 +36,7 @@ fn object(directory: &Directory, broker: i32, path: &str, topics: &BTreeSet<Stri
         .with_outcome(directory.as_ref().err())
 }
 
-/// The replicas of these topics, or all if there are none.
+/// Returns the directory's replicas of `topics`, or all its replicas if `topics` is empty.
 pub(super) fn replicas_of<'a>(
     directory: &'a Directory,
     topics: &BTreeSet<String>,
@@ -45,7 +45,7 @@ pub(super) fn replicas_of<'a>(
     replicas.filter(move |(partition, _)| topics.is_empty() || topics.contains(&partition.topic))
 }
 
-/// Adds all fields but the partition.
+/// Adds all fields of a replica except its partition.
 fn with_state(object: Object, replica: &ReplicaInfo) -> Object {
     object
         .with("size", replica.size_bytes)
@@ -53,7 +53,7 @@ fn with_state(object: Object, replica: &ReplicaInfo) -> Object {
         .with("isFuture", replica.is_future)
 }
 
-/// An object for each directory, with these topics, or all if there are none.
+/// Returns an object for each directory. An empty `topics` selects all topics.
 pub(super) fn objects(
     brokers: &Brokers,
     topics: &BTreeSet<String>,
@@ -64,7 +64,7 @@ pub(super) fn objects(
     })
 }
 
-/// All directories in one line, with these topics, or all if there are none.
+/// Formats all directories as one line of JSON. An empty `topics` selects all topics.
 pub(super) fn json(brokers: &Brokers, topics: &BTreeSet<String>) -> String {
     let brokers = brokers.iter().map(|(id, directories)| {
         let directories = directories.iter();

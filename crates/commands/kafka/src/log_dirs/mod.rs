@@ -1,5 +1,5 @@
-//! `klamm log-dirs` (`kafka-log-dirs`): describes the log directories of brokers: as JSON, as
-//! Kafka's tool does, or as tables at a terminal.
+//! `klamm log-dirs` (`kafka-log-dirs`): describes the log directories of brokers. The tool prints
+//! tables at a terminal, and otherwise the JSON of Kafka's tool.
 
 mod listing;
 mod tables;
@@ -48,10 +48,10 @@ pub const TOOL: Tool = Tool {
 /// The client id unless a property sets it.
 const CLIENT_ID: &str = "log-dirs-tool";
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -65,12 +65,12 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     target.properties.set_default("client.id", CLIENT_ID);
     let topics = elements(parsed.single("topic-list")?).map(str::to_owned);
     let topics: BTreeSet<String> = topics.collect_set();
-    let asked = broker_ids(parsed.single("broker-list")?)?;
+    let requested = broker_ids(parsed.single("broker-list")?)?;
     runtime::run(async {
         let first = FirstCall::new("listNodes");
         let cluster = cluster::administration(&target, first).await?;
-        let is_named = !asked.is_empty();
-        let mut ids = choose_brokers(asked, cluster.node_ids().await?)?;
+        let is_named = !requested.is_empty();
+        let mut ids = choose_brokers(requested, cluster.node_ids().await?)?;
         if !out.is_terminal() {
             out.heading("Querying brokers for log directories information")?;
         }
@@ -102,14 +102,14 @@ fn broker_ids(list: Option<&str>) -> Result<BTreeSet<i32>> {
     ids.collect()
 }
 
-/// The brokers that are named, or all.
-fn choose_brokers(asked: BTreeSet<i32>, existing: BTreeSet<i32>) -> Result<BTreeSet<i32>> {
-    if asked.is_empty() {
+/// Returns the requested brokers, which must all exist, or all brokers if none was requested.
+fn choose_brokers(requested: BTreeSet<i32>, existing: BTreeSet<i32>) -> Result<BTreeSet<i32>> {
+    if requested.is_empty() {
         return Ok(existing);
     }
-    let missing: BTreeSet<i32> = asked.difference(&existing).copied().collect_set();
+    let missing: BTreeSet<i32> = requested.difference(&existing).copied().collect_set();
     if missing.is_empty() {
-        return Ok(asked);
+        return Ok(requested);
     }
     let (missing, existing) = (join(&missing), join(&existing));
     bail!(
@@ -119,9 +119,9 @@ fn choose_brokers(asked: BTreeSet<i32>, existing: BTreeSet<i32>) -> Result<BTree
 }
 
 async fn describe(admin: &Admin, ids: &BTreeSet<i32>) -> Result<Brokers> {
-    let answers = admin.describe_log_dirs(&Vec::from_iter(ids.iter().copied()), None).await;
+    let responses = admin.describe_log_dirs(&Vec::from_iter(ids.iter().copied()), None).await;
     let mut brokers = BTreeMap::new();
-    for (id, directories) in answers {
+    for (id, directories) in responses {
         let directories =
             directories?.into_iter().map(|(path, it)| (path, it.map_err(Exception::from)));
         brokers.insert(id, directories.collect_map());

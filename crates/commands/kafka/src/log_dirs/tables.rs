@@ -1,5 +1,5 @@
-//! Log directories for a terminal: a row for each directory, and for each replica of the topics
-//! that were named.
+//! Formats log directories for a terminal, with a row for each directory and a row for each replica
+//! of the topics that the user named.
 
 use std::collections::BTreeSet;
 
@@ -9,7 +9,7 @@ use terminal::output::{Cell, Column, Layout, Table};
 
 use super::listing::{Brokers, replicas_of};
 
-/// The tables for these topics, or for all if there are none.
+/// Builds the tables. If `topics` is empty, the sums cover all topics and no replica is listed.
 pub(super) fn of(brokers: &Brokers, topics: &BTreeSet<String>) -> Vec<Table> {
     let (mut directories, mut replicas) = (Vec::new(), Vec::new());
     for (broker, by_path) in brokers {

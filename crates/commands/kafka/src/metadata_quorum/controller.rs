@@ -1,4 +1,4 @@
-//! The description of a controller in its own configuration and log directory.
+//! Reads a controller's identity and endpoints from its configuration and its metadata directory.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -23,10 +23,10 @@ pub(super) struct Controller {
 }
 
 impl Controller {
-    /// Reads the configuration, and which directory of metadata it has.
+    /// Reads the configuration, and the directory id from the metadata log directory.
     ///
     /// # Errors
-    /// When it is not the configuration of a controller, or the directory is not formatted.
+    /// Fails if the configuration is not that of a controller, or the directory is not formatted.
     pub(super) fn of(settings: &BTreeMap<String, String>) -> Result<Self> {
         let id = node_id(settings)?;
         let directory = metadata_directory(settings)?;

@@ -1,5 +1,5 @@
-//! `klamm metadata-quorum` (`kafka-metadata-quorum`): describes the quorum of the controllers, and
-//! adds and removes voters (KIP-853).
+//! `klamm metadata-quorum` (`kafka-metadata-quorum`): describes the controller quorum, and adds and
+//! removes voters (KIP-853).
 
 mod controller;
 mod quorum;
@@ -95,10 +95,10 @@ pub static TOOL: Tool = Tool {
 
 const DRY_RUN: OptionSpec = OptionSpec::flag("dry-run", "Print the change without applying it.");
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
@@ -117,7 +117,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
                          when using add-controller."
                     );
                 }
-                // The keys of a node mean nothing to a client.
+                // The file configures a node. Mark its keys as read, so that the client does not
+                // report them as unknown.
                 for name in settings.keys() {
                     target.properties.get(name);
                 }
@@ -217,7 +218,7 @@ fn remove_controller(id: i32, values: &Values, target: &Target, out: &mut dyn Wr
     Ok(writeln!(out, "{done} KRaft controller {id}")?)
 }
 
-/// Connects, and makes the call of this name.
+/// Connects and runs `call`. `name` is the name of that call in Kafka's admin client.
 fn change(
     name: &'static str,
     target: &Target,
@@ -229,7 +230,7 @@ fn change(
     })
 }
 
-/// The failure of a step of `remove-controller --unregister`.
+/// Builds the error for a failed step of `remove-controller --unregister`.
 fn still_registered(step: &str, id: i32, error: &anyhow::Error) -> anyhow::Error {
     let cause = failure::words_of(error);
     anyhow!(

@@ -12,7 +12,6 @@ use protocol::Collect;
 use target::Target;
 use target::cluster::{self, FirstCall};
 
-/// The quorum of the metadata.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Quorum {
     cluster_id: String,
@@ -25,10 +24,10 @@ pub(super) struct Quorum {
     endpoints: BTreeMap<i32, Vec<String>>,
 }
 
-/// The distance of the slowest voter from the leader.
+/// How far the slowest voter is behind the leader.
 struct Lag {
     offset_count: i64,
-    /// None if the leader does not know.
+    /// `None` if the leader does not know when the voter was last caught up.
     time_ms: Option<i64>,
 }
 
@@ -36,7 +35,7 @@ impl Quorum {
     /// Queries a broker or the active controller.
     ///
     /// # Errors
-    /// When the cluster rejects the request or does not respond.
+    /// Fails if the cluster rejects the request or does not respond.
     pub(super) async fn describe(target: &Target) -> Result<Self> {
         let first = FirstCall::new("describeMetadataQuorum");
         let admin = cluster::admin_with_controller(target, first).await?;
@@ -70,7 +69,7 @@ impl Quorum {
         })
     }
 
-    /// All replicas with their roles: the leader, other voters, observers.
+    /// Returns all replicas with their roles: first the leader, then followers, then observers.
     fn replicas(&self) -> Result<Vec<(&Replica, &'static str)>> {
         let leader = self.leader()?;
         let mut replicas = vec![(leader, "Leader")];

@@ -10,8 +10,8 @@ use process::runtime;
 
 /// The longest wait for a connection.
 const CONNECT_TIME: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(100);
-/// The longest silence during a response.
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
+/// The longest wait for the next bytes of a response.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const RESPONSE_BYTES_MAX: usize = 1 << 30;
 
@@ -20,8 +20,8 @@ const RESPONSE_BYTES_MAX: usize = 1 << 30;
 pub(super) struct Endpoint(String);
 
 impl Endpoint {
-    /// Reads an address, the URL of a page, or that of a JMX service, whose host and port count:
-    /// `klamm.metrics.listener` may take the place of the port that was Java's.
+    /// Extracts the host and port from an address, an HTTP URL or a JMX service URL. JMX URLs are
+    /// accepted because `klamm.metrics.listener` may use the port on which Kafka served JMX.
     pub(super) fn parse(url: &str) -> Self {
         let address = url.rsplit_once("//").map_or(url, |(_, address)| address);
         let address = address.split('/').next().unwrap_or_default();
@@ -31,16 +31,16 @@ impl Endpoint {
         }
     }
 
-    /// Waits until the node answers, and returns its metrics.
+    /// Requests the metrics, and retries until the node responds.
     ///
     /// # Errors
-    /// When it does not answer in time.
+    /// Returns the last error if no attempt succeeds in time.
     pub(super) fn wait(&self) -> Result<String> {
         let deadline = Instant::now() + CONNECT_TIME;
         loop {
-            match self.ask() {
-                Err(_) if Instant::now() < deadline => std::thread::sleep(PAUSE),
-                answer => return answer,
+            match self.request() {
+                Err(_) if Instant::now() < deadline => std::thread::sleep(RETRY_BACKOFF),
+                result => return result,
             }
         }
     }
@@ -48,8 +48,8 @@ impl Endpoint {
     /// Requests the metrics once.
     ///
     /// # Errors
-    /// When the node does not answer, or with something else.
-    pub(super) fn ask(&self) -> Result<String> {
+    /// Fails if the node does not respond, or if the response is not a text with status 200.
+    pub(super) fn request(&self) -> Result<String> {
         runtime::run(self.get()).with_context(|| format!("read metrics of {}", self.0))
     }
 

@@ -1,9 +1,9 @@
 //! `klamm metrics`, in place of Kafka's `kafka-jmx`: prints metrics of a node under Kafka's names,
 //! once or repeatedly.
 //!
-//! Departures from Kafka's tool: it asks `klamm.metrics.listener`, which has neither encryption nor
-//! passwords. There are no rates: they are for whoever keeps the counts. Quantiles are as exact as
-//! the buckets of the node.
+//! Unlike Kafka's tool, this tool queries `klamm.metrics.listener`, which has neither encryption
+//! nor passwords. The tool prints no rates, so the user must compute rates from the counts.
+//! Quantiles are only as precise as the node's histogram buckets.
 
 mod endpoint;
 mod object_name;
@@ -82,12 +82,12 @@ const INTERVAL_MS: i32 = 2000;
 
 /// The longest wait for the named objects.
 const OBJECTS_TIME: Duration = Duration::from_secs(10);
-const PAUSE: Duration = Duration::from_millis(100);
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -98,7 +98,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 /// The objects and attributes to print.
 struct Query {
-    /// All if there are none.
+    /// An empty list selects all objects.
     objects: Vec<ObjectPattern>,
     attributes: Option<Vec<String>>,
 }
@@ -121,14 +121,14 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
     let interval = interval.filter(|_| !parsed.values.has("one-time"));
 
     let url = parsed.single("jmx-url")?.unwrap_or(DEFAULT_URL);
-    // Standard output is for programs.
+    // Programs parse standard output, so this message goes to standard error.
     let _ = writeln!(io::stderr(), "Trying to connect to {url}");
     let endpoint = Endpoint::parse(url);
-    let mut answer = endpoint.wait()?;
+    let mut response = endpoint.wait()?;
     if parsed.values.has("wait") {
-        answer = query.wait(&endpoint, answer)?;
+        response = query.wait(&endpoint, response)?;
     }
-    let first = query.select(&answer);
+    let first = query.select(&response);
     if first.is_empty() {
         let names = comma_list(&query.objects);
         bail!("No matched attributes for the queried objects [{names}].");
@@ -152,39 +152,38 @@ fn print(parsed: &Parsed, out: &mut dyn Output) -> Result<()> {
             return Ok(());
         };
         std::thread::sleep(interval.saturating_sub(start.elapsed()));
-        row = query.select(&endpoint.ask()?);
+        row = query.select(&endpoint.request()?);
     }
 }
 
 impl Query {
-    /// Waits until the node has an object of each name, which must not be patterns.
-    fn wait(&self, endpoint: &Endpoint, mut answer: String) -> Result<String> {
+    /// Waits until the node has an object for each exact name. Names with wildcards are ignored.
+    fn wait(&self, endpoint: &Endpoint, mut response: String) -> Result<String> {
         let deadline = Instant::now() + OBJECTS_TIME;
         loop {
-            let found = objects::parse(&answer);
+            let found = objects::parse(&response);
             let is_missing = |name: &&ObjectPattern| {
                 name.is_exact() && !found.keys().any(|object| name.matches(object))
             };
             let missing: Vec<_> = self.objects.iter().filter(is_missing).collect();
             if missing.is_empty() {
-                return Ok(answer);
+                return Ok(response);
             }
             if Instant::now() >= deadline {
                 let (ms, names) = (OBJECTS_TIME.as_millis(), join(missing));
                 bail!("Could not find all requested object names after {ms} ms. Missing {names}");
             }
-            std::thread::sleep(PAUSE);
-            answer = endpoint.ask()?;
+            std::thread::sleep(RETRY_BACKOFF);
+            response = endpoint.request()?;
         }
     }
 
-    /// The values that the query selects.
-    fn select(&self, answer: &str) -> Row {
-        let is_meant = |object: &object_name::ObjectName| {
+    fn select(&self, response: &str) -> Row {
+        let is_selected = |object: &object_name::ObjectName| {
             self.objects.is_empty() || self.objects.iter().any(|name| name.matches(object))
         };
-        let all = objects::parse(answer).into_iter();
-        let objects = all.filter(|(object, _)| is_meant(object));
+        let all = objects::parse(response).into_iter();
+        let objects = all.filter(|(object, _)| is_selected(object));
         let values = objects.flat_map(|(object, attributes)| {
             let attributes = attributes.into_iter();
             attributes.filter_map(move |(name, value)| {

@@ -6,15 +6,15 @@ use std::fmt;
 use anyhow::{Result, bail};
 use regex::Regex;
 
-/// A domain and properties in their order.
+/// A JMX object name: a domain and an ordered list of properties.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct ObjectName {
     domain: String,
     properties: Vec<(String, String)>,
 }
 
-/// A pattern for object names. In the domain and in values `*` and `?` match characters; a `*`
-/// among the properties matches any others.
+/// A pattern for object names. `*` and `?` are wildcards in the domain and in values. A `*` in
+/// place of a property allows any further properties.
 #[derive(Debug)]
 pub(super) struct ObjectPattern {
     text: String,
@@ -46,7 +46,7 @@ impl fmt::Display for ObjectName {
 
 impl ObjectPattern {
     /// # Errors
-    /// When there is no domain, or a property has no value.
+    /// Fails if the domain is missing, or a property has no value.
     pub(super) fn parse(text: &str) -> Result<Self> {
         let Some((domain, list)) = text.split_once(':') else {
             bail!("Domain part must be specified: {text}");
@@ -81,7 +81,6 @@ impl ObjectPattern {
             && (self.has_others || self.properties.len() == name.properties.len())
     }
 
-    /// Whether it can match one object only.
     pub(super) const fn is_exact(&self) -> bool {
         self.is_exact
     }

@@ -1,8 +1,9 @@
-//! Metrics of a node as Kafka's objects with their attributes: the rule of
-//! `docs/reference/metrics.md` in reverse. That rule loses capitals, so names are listed here.
+//! Converts the metrics of a node to Kafka's JMX objects and their attributes, by reversing the
+//! naming rule in `docs/reference/metrics.md`. That rule loses the case of letters, so this module
+//! lists Kafka's names.
 //!
-//! Metrics that Kafka does not have are objects of the domain `klamm`. A text, such as a state, is
-//! the label of a metric that is called like the label.
+//! Metrics that Kafka does not have become objects in the domain `klamm`. A node exports a text
+//! value, such as a state, as a label whose name is the end of the metric's name.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,8 +17,8 @@ use super::samples::{self, Sample};
 /// Values by object and attribute.
 pub(super) type Objects = BTreeMap<ObjectName, BTreeMap<String, String>>;
 
-/// Domain, type, and names of metrics; those of a type in lower case, of [`QUOTAS`], and of the
-/// quotas of tiered storage are attributes.
+/// Kafka's metrics as (domain, type, names). A name usually identifies an object. The name is an
+/// attribute instead if the type is in lowercase or in [`QUOTAS`], or for a tiered storage quota.
 const NAMES: &[(&str, &str, &[&str])] = &[
     (
         "kafka.cluster",
@@ -370,7 +371,7 @@ const NAMES: &[(&str, &str, &[&str])] = &[
     ),
 ];
 
-/// Types of quotas.
+/// The metric types of quotas.
 const QUOTAS: [&str; 6] = [
     "ControllerMutation",
     "Fetch",
@@ -380,7 +381,7 @@ const QUOTAS: [&str; 6] = [
     "Request",
 ];
 
-/// Keys that Kafka spells differently.
+/// Labels that Kafka spells differently, as (Klamm's label, Kafka's key).
 const KEYS: [(&str, &str); 3] =
     [("acktype", "ackType"), ("client_id", "client-id"), ("logdirectory", "logDirectory")];
 
@@ -394,8 +395,8 @@ const QUANTILES: [(f64, &str); 6] = [
     (0.999, "999thPercentile"),
 ];
 
-/// A histogram being read: the bounds of its buckets with the number of values below each. A
-/// summary has no buckets.
+/// A histogram that is being parsed. Each bucket has an upper bound and the number of values up to
+/// that bound. A summary has no buckets.
 #[derive(Default)]
 struct Histogram {
     buckets: Vec<Bucket>,
@@ -403,7 +404,7 @@ struct Histogram {
     count: f64,
 }
 
-/// The objects in the response of a node.
+/// Parses the metrics response of a node into objects.
 pub(super) fn parse(text: &str) -> Objects {
     let names = names();
     let mut objects = Objects::new();
@@ -417,7 +418,7 @@ pub(super) fn parse(text: &str) -> Objects {
     for mut sample in samples::parse(text) {
         let of_histogram = ["_bucket", "_sum", "_count"].into_iter().find_map(|part| {
             let family = sample.name.strip_suffix(part)?;
-            // Some gauges have names that end with `count`.
+            // The suffix alone is not enough, because the names of some gauges end with `count`.
             families.contains(family).then_some((family, part))
         });
         let Some((family, part)) = of_histogram else {
@@ -449,11 +450,12 @@ pub(super) fn parse(text: &str) -> Objects {
     objects
 }
 
-/// The object without labels, and the attribute, for each metric that Kafka has too.
+/// Maps each metric that Kafka also has to its object name, without labels, and its attribute.
 fn names() -> BTreeMap<String, (ObjectName, String)> {
     let all = NAMES.iter().flat_map(|(domain, of_type, names)| {
         names.iter().map(move |name| {
-            // Dashboards ask for `raftmetrics`, but for `socket_server_metrics`.
+            // Dashboards expect `raftmetrics`, although they expect separate words in other types,
+            // such as `socket_server_metrics`.
             let type_name = match *of_type {
                 "raft-metrics" => "raftmetrics",
                 "raft-channel-metrics" => "raftchannelmetrics",

@@ -1,14 +1,13 @@
-//! Values of attributes as text, in the formats of Kafka's tool, or as JSON.
+//! Formats attribute values as JSON, or in the text formats of Kafka's tool.
 
 use std::collections::BTreeMap;
 
 use serde_json::{Number, Value};
 use terminal::json_line::Object;
 
-/// The format of values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Format {
-    /// A line for each report, below a line with all names.
+    /// One line for each report, below a header line with all names.
     Original,
     Properties,
     Csv,
@@ -18,11 +17,10 @@ pub(super) enum Format {
 /// Values by `OBJECT:ATTRIBUTE`.
 pub(super) type Row = BTreeMap<String, String>;
 
-/// The name of the column of times.
 const TIME: &str = "time";
 
 impl Format {
-    /// The format of this name; the original one if the name is unknown.
+    /// Returns the format with this name, or the original format if the name is unknown.
     pub(super) fn find(name: &str) -> Self {
         match &*name.to_ascii_lowercase() {
             "properties" => Self::Properties,
@@ -32,7 +30,7 @@ impl Format {
         }
     }
 
-    /// The text before the first values.
+    /// Returns the header line, which only the original format has.
     pub(super) fn header(self, first: &Row) -> String {
         if self != Self::Original {
             return String::new();
@@ -42,7 +40,7 @@ impl Format {
         format!("{}\n", names.collect::<Vec<_>>().join(","))
     }
 
-    /// The values at some time.
+    /// Formats the values of one report.
     pub(super) fn values(self, time: &str, row: &Row) -> String {
         let values = row.iter().map(|(name, value)| (name.as_str(), value.as_str()));
         let values = [(TIME, time)].into_iter().chain(values);
@@ -58,11 +56,11 @@ impl Format {
     }
 }
 
-/// An object for each value at some time.
+/// Returns a JSON object for each value of one report.
 pub(super) fn objects(timestamp_ms: i64, row: &Row) -> impl Iterator<Item = Object> {
     row.iter().map(move |(name, value)| {
         let (object, attribute) = name.rsplit_once(':').unwrap_or((name, ""));
-        // Java's NaN and infinities are no numbers in JSON.
+        // JSON has no numbers for Java's NaN and infinities, so they become null.
         let number = value.parse::<Number>().ok();
         Object::new()
             .with("timestamp", timestamp_ms)

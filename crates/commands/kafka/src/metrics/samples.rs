@@ -1,15 +1,13 @@
 //! Reads the subset of Prometheus' text format that nodes write.
 
-/// A number with its name and labels.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Sample<'a> {
     pub(super) name: &'a str,
     pub(super) labels: Vec<(&'a str, String)>,
-    /// The text of the number.
     pub(super) value: &'a str,
 }
 
-/// The samples of a text; invalid lines are skipped.
+/// Parses the samples in a text, and skips invalid lines.
 pub(super) fn parse(text: &str) -> impl Iterator<Item = Sample<'_>> {
     let lines = text.lines().filter(|line| !line.starts_with('#'));
     lines.filter_map(parse_line)
@@ -34,7 +32,7 @@ fn parse_line(line: &str) -> Option<Sample<'_>> {
     Some(Sample { name, labels, value })
 }
 
-/// The text before the closing quote, and the rest.
+/// Returns the unescaped text before the closing quote, and the text after that quote.
 fn unquote(text: &str) -> Option<(String, &str)> {
     let mut value = String::new();
     let mut characters = text.char_indices();

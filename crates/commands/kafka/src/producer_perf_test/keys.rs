@@ -6,14 +6,13 @@ use protocol::random::SplitMix64;
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Keys {
     None,
-    /// Each number below this in turn.
+    /// Cycles through the numbers below this count.
     Range(u32),
-    /// Random numbers below this.
+    /// Chooses random numbers below this count.
     Random(u32),
 }
 
 impl Keys {
-    /// The key of record `index`.
     pub(super) fn key(self, index: u64, random: &mut SplitMix64) -> Option<Vec<u8>> {
         let number = match self {
             Self::None => return None,

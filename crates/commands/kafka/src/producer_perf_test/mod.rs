@@ -1,8 +1,10 @@
-//! `klamm producer-perf-test` (`kafka-producer-perf-test`): sends records as fast as possible, or
-//! at a rate, and prints the rates and latencies.
+//! `klamm producer-perf-test` (`kafka-producer-perf-test`): sends records as fast as possible or at
+//! a given rate, and prints the throughput and latencies.
 //!
-//! Departures from Kafka's tool: `--print-metrics` prints what this client measures; without a
-//! broker it fails after the time of one record; the first millisecond is held back too.
+//! Differences from Kafka's tool:
+//! - `--print-metrics` prints the metrics of Klamm's client.
+//! - If no broker responds, the tool fails after `max.block.ms`.
+//! - The rate limit also applies during the first millisecond.
 
 mod keys;
 mod options;
@@ -36,13 +38,12 @@ use stats::Stats;
 
 pub use options::TOOL;
 
-/// The client id unless a property sets it.
 const CLIENT_ID: &str = "perf-producer-client";
 
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or there is no producer.
+/// Fails if the arguments or the files that they name are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.read_or_help(&call.program, &call.arguments, out)? {
         ControlFlow::Continue(values) => values,
@@ -55,26 +56,23 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     outcome::report_outcome(outcome, outcome::exception_of)
 }
 
-/// The producer and its cluster.
 struct Sender {
     cluster: Cluster,
     producer: Producer,
     is_transactional: bool,
 }
 
-/// Statistics of the acknowledged records.
 struct Totals {
-    /// The progress at a terminal, until all records are acknowledged.
+    /// The progress display at a terminal, which is shown until all records are acknowledged.
     progress: Option<Progress>,
     all: Stats,
-    /// Statistics behind the warmup; none before its end, or without one.
+    /// Statistics of the records after the warmup. `None` unless a warmup has ended.
     steady: Option<Stats>,
 }
 
 /// Counts records when they are acknowledged.
 struct Arrivals {
     totals: Arc<Mutex<Totals>>,
-    /// Whether reports are JSON.
     is_json: bool,
 }
 
@@ -88,7 +86,7 @@ struct Sent {
 }
 
 impl Arrivals {
-    /// Notes what is needed of a record when it is acknowledged.
+    /// Captures the data that is needed to count the record once it is acknowledged.
     fn begin(&self, record: &Record) -> Sent {
         Sent {
             at_ms: record.timestamp.unwrap_or_else(clock::wall_ms),
@@ -97,7 +95,7 @@ impl Arrivals {
         }
     }
 
-    /// Counts a record that was written, or reports that it was not.
+    /// Counts an acknowledged record, or prints the error of a failed record.
     fn end(&self, sent: &Sent, outcome: Result<RecordMetadata, Exception>) {
         if let Err(exception) = outcome {
             let exception = exception.with_class();
@@ -136,7 +134,7 @@ async fn produce(
     if is_transactional {
         require_idempotence(&mut target.properties);
     }
-    // Without a broker, Kafka's tool continues with the next record, and ends successfully.
+    // If no broker responds, this fails. Kafka's tool would try each record and exit successfully.
     let cluster = producing::connect(target, &plan.topic).await?;
     cluster::warn_if_topic_is_missing(&cluster, &plan.topic).await;
     let all = Stats::new(plan.record_count, plan.reporting_interval_ms, false, clock::wall_ms());
@@ -163,7 +161,7 @@ async fn produce(
     lock(&totals).progress = Some(Progress::start(Unit::Records, plan.record_count));
     let sent = send_all(&plan, &sender, &mut payloads, &arrivals).await;
     if sent.is_err() {
-        // Aborts the transaction, so that it does not block consumers until its timeout.
+        // Closing aborts the transaction, which would otherwise block consumers until its timeout.
         sender.producer.close().await?;
         return sent;
     }
@@ -199,7 +197,7 @@ async fn send_all(
     let mut throttle = Throttle::new(plan.throughput, clock::wall_ms());
     let mut transaction_start_ms = None;
     let topic = Arc::<str>::from(plan.topic.as_str());
-    // The keys are in another random order than the payloads.
+    // A different seed keeps the random keys independent of the random payloads.
     let mut random = SplitMix64::new(!plan.seed);
     for index in 0..plan.record_count {
         if *is_transactional && transaction_start_ms.is_none() {

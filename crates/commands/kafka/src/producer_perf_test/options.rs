@@ -71,15 +71,14 @@ pub static TOOL: Subcommand = Subcommand {
     exclusive: &["record-size", "payload-file", "payload-monotonic"],
 };
 
-/// The test to run.
 #[derive(Debug, PartialEq)]
 pub(super) struct Plan {
     pub(super) topic: String,
-    /// Not 0.
+    /// Always greater than 0.
     pub(super) record_count: u64,
     /// Less than `record_count`.
     pub(super) warmup_count: u64,
-    /// None if payloads are not random letters.
+    /// `None` unless the payloads are random letters.
     pub(super) record_size_bytes: Option<usize>,
     /// Records per second; no limit if negative.
     pub(super) throughput: f64,
@@ -92,10 +91,10 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Reads the values.
+    /// Reads the plan from the options.
     ///
     /// # Errors
-    /// When they do not go together, in the words of Kafka's tool.
+    /// Fails with the message of Kafka's tool if a value or the combination of options is invalid.
     pub(super) fn of(values: &Values) -> Result<Self, String> {
         let transaction_ms = long(values, "transaction-duration-ms")?;
         let record_count = long(values, "num-records")?.unwrap_or_default();
@@ -196,10 +195,10 @@ fn check_properties(values: &Values) -> Result<(), String> {
     Ok(())
 }
 
-/// The properties of the producer, and the payloads. Deprecated options cause a warning.
+/// Returns the producer's target and the payloads, and warns of deprecated options.
 ///
 /// # Errors
-/// When a file cannot be read, or a property is none.
+/// Fails if a file cannot be read, a property is not `NAME=VALUE`, or no broker is given.
 pub(super) fn prepare(
     values: &Values,
     plan: &Plan,

@@ -8,10 +8,9 @@ use anyhow::{Context, Result, bail};
 use protocol::random::SplitMix64;
 use terminal::text_file;
 
-/// The kind of values.
 #[derive(Debug)]
 pub(super) enum Payloads {
-    /// Random letters, this many in each.
+    /// `size_bytes` random letters in each record.
     Letters { size_bytes: usize, random: SplitMix64 },
     /// Lines of a file, in random order.
     Lines { lines: Vec<Arc<[u8]>>, random: SplitMix64 },
@@ -20,10 +19,11 @@ pub(super) enum Payloads {
 }
 
 impl Payloads {
-    /// The parts of a file between these delimiters; empty ones at the end are dropped.
+    /// Splits a file at `delimiter`, a regular expression, and drops empty parts at the end.
+    /// Returns the payloads and their number.
     ///
     /// # Errors
-    /// When the file is empty, or cannot be read.
+    /// Fails if the file is empty or unreadable, or the delimiter is invalid.
     pub(super) fn of_file(path: &Path, delimiter: &str, seed: u64) -> Result<(Self, usize)> {
         if fs::metadata(path).map_or(0, |file| file.len()) == 0 {
             bail!("File does not exist or empty file provided.");
@@ -43,7 +43,6 @@ impl Payloads {
         Ok((Self::Lines { lines, random }, count))
     }
 
-    /// The value of record `index`.
     pub(super) fn next(&mut self, index: u64) -> Vec<u8> {
         match self {
             Self::Letters { size_bytes, random } => letters(random, *size_bytes),

@@ -6,7 +6,6 @@ use terminal::json_line::Object;
 use terminal::measures::decimal;
 use terminal::output::Output;
 
-/// Statistics of some records.
 #[derive(Debug, PartialEq)]
 pub(super) struct Report {
     pub(super) record_count: u64,
@@ -16,22 +15,19 @@ pub(super) struct Report {
     pub(super) latency_ms_max: i64,
     /// The 50th, 95th, 99th and 99.9th percentile; only in the final report.
     pub(super) percentiles_ms: Option<[i64; 4]>,
-    /// Whether it is about the records behind the warmup.
+    /// Whether the report covers only records after the warmup.
     pub(super) is_steady: bool,
-    /// Whether it is the first report.
     pub(super) is_first: bool,
 }
 
 impl Report {
-    /// Prints it.
-    ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the output cannot be written.
     pub(super) fn print(&self, out: &mut dyn Output) -> io::Result<()> {
         out.rows([self.object()], || self.text())
     }
 
-    /// The text of Kafka's tool.
+    /// Formats the report as Kafka's tool does.
     pub(super) fn text(&self) -> String {
         let Self { record_count, latency_ms_max, .. } = self;
         let bytes = decimal(self.mebibytes_per_second, 2);
@@ -57,7 +53,6 @@ impl Report {
         )
     }
 
-    /// As JSON.
     pub(super) fn object(&self) -> Object {
         let percentile = |index: usize| self.percentiles_ms.map(|all| all[index]);
         Object::new()

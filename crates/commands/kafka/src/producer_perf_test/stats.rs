@@ -1,4 +1,4 @@
-//! Statistics of acknowledged records, from which reports are made.
+//! Accumulates the statistics of acknowledged records, and produces reports from them.
 
 use terminal::measures::mebibytes;
 
@@ -7,7 +7,7 @@ use super::report::Report;
 /// The number of latencies that are kept for the percentiles.
 const SAMPLE_COUNT_MAX: u64 = 500_000;
 
-/// The totals of a test, and those since the last report.
+/// The totals of the whole test, and the totals since the last report.
 #[derive(Debug)]
 pub(super) struct Stats {
     start_ms: i64,
@@ -31,7 +31,7 @@ struct Sums {
 }
 
 impl Stats {
-    /// Statistics of a test with `record_count` records, which is not 0.
+    /// Creates the statistics for a test of `record_count` records, which must not be 0.
     pub(super) fn new(
         record_count: u64,
         reporting_interval_ms: i64,
@@ -83,7 +83,7 @@ impl Stats {
         (!self.is_silent).then_some(report)
     }
 
-    /// The report about all records.
+    /// Returns the final report, which covers all records.
     pub(super) fn total(&mut self, now_ms: i64) -> Report {
         let shares = [0.5, 0.95, 0.99, 0.999];
         Report {
@@ -117,7 +117,7 @@ impl Sums {
     }
 }
 
-/// The latencies at these shares of the sorted samples.
+/// Sorts the samples, and returns the latency at each quantile in `shares`.
 fn percentiles<const COUNT: usize>(latencies_ms: &mut [i64], shares: [f64; COUNT]) -> [i64; COUNT] {
     latencies_ms.sort_unstable();
     shares.map(|share| {

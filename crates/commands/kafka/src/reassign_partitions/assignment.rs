@@ -1,4 +1,4 @@
-//! The replicas of partitions as JSON that the tool can read, and reassignments as text.
+//! Formats replica assignments as JSON that the tool can read back, and lists reassignments.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,7 @@ use terminal::measures::join;
 use super::plan::{ANY, Replica};
 use crate::support::json_fields::JsonFields;
 
-/// The replicas of partitions as JSON in one line, with the log directories that are known.
+/// Formats an assignment as one line of JSON. An unknown log directory is written as `any`.
 pub(super) fn json(
     partitions: &BTreeMap<TopicPartition, Vec<i32>>,
     directories: &BTreeMap<Replica, String>,
@@ -83,14 +83,14 @@ mod tests {
         let none = "No partition reassignments found.";
         assert_eq!(reassignments(&BTreeMap::new()), none);
         let of = |replicas, adding, removing| Reassignment { replicas, adding, removing };
-        let under_way = BTreeMap::from([
+        let in_flight = BTreeMap::from([
             (TopicPartition::new("a", 0), of(vec![1, 2, 3], vec![3], vec![1, 2])),
             (TopicPartition::new("b", 0), of(vec![1], vec![], vec![])),
         ]);
         let expected = "Current partition reassignments:\n\
                         a-0: replicas: 1,2,3. adding: 3. removing: 1,2.\nb-0: replicas: 1.";
-        assert_eq!(reassignments(&under_way), expected);
-        let objects: Vec<_> = objects(&under_way).map(Object::finish).collect();
+        assert_eq!(reassignments(&in_flight), expected);
+        let objects: Vec<_> = objects(&in_flight).map(Object::finish).collect();
         let first = r#"{"topic":"a","partition":0,"replicas":[1,2,3],"addingReplicas":[3],"#;
         assert_eq!(objects[0], format!(r#"{first}"removingReplicas":[1,2]}}"#));
     }

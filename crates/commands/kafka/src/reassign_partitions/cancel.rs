@@ -1,4 +1,4 @@
-//! `--cancel`: stops the moves of partitions and replicas.
+//! `--cancel`: cancels partition reassignments and moves between log directories.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -15,19 +15,19 @@ use super::directories::{begin_moves, directories_of};
 use super::execute::refusals;
 use super::plan::{Plan, Replica};
 
-/// Cancels those moves of a plan that are under way.
+/// Cancels the moves of a plan that are in progress.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub(super) async fn run(
     cluster: &Administration,
     plan: &Plan,
     (keeps_throttles, timeout): (bool, Duration),
     out: &mut dyn Write,
 ) -> Result<()> {
-    let under_way = cluster.reassignments().await?;
+    let in_flight = cluster.reassignments().await?;
     let is_moving = |partition: &TopicPartition| {
-        let reassignment = under_way.get(partition);
+        let reassignment = in_flight.get(partition);
         reassignment.is_some_and(|it| !it.adding.is_empty() || !it.removing.is_empty())
     };
     let partitions = plan.partitions.iter().map(|(partition, _)| partition);

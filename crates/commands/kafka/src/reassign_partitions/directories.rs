@@ -16,21 +16,21 @@ use super::Terse;
 use super::plan::Replica;
 use super::replica_directories::ReplicaDirectories;
 
-/// The pause before another attempt to start a move.
-const PAUSE: Duration = Duration::from_millis(100);
+/// The backoff before another attempt to start a move.
+const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
-/// The log directories of the replicas of these partitions, as far as their brokers answer.
+/// Returns the log directory of each replica of these partitions whose broker responds.
 ///
 /// # Errors
-/// When a broker refuses.
+/// Fails if a broker rejects the request.
 pub(super) async fn current(
     cluster: &Administration,
     partitions: &BTreeMap<TopicPartition, Vec<i32>>,
 ) -> Result<BTreeMap<Replica, String>> {
-    let at_work = cluster.node_ids().await?;
+    let running = cluster.node_ids().await?;
     let replicas = partitions.iter().flat_map(|(partition, brokers)| {
-        // Brokers that are down cannot be asked.
-        let brokers = brokers.iter().filter(|broker| at_work.contains(broker));
+        // A broker that is down cannot be queried.
+        let brokers = brokers.iter().filter(|broker| running.contains(broker));
         brokers.map(|broker| Replica { broker: *broker, partition: partition.clone() })
     });
     let by_replica = directories_of(cluster, &replicas.collect_set()).await?.into_iter();
@@ -38,10 +38,12 @@ pub(super) async fn current(
     Ok(current.collect_map())
 }
 
-/// Asks the brokers of these replicas. Replicas of those that do not answer are in no directory.
+/// Queries the brokers of these replicas. A replica has no directory if its broker does not
+/// respond.
 ///
 /// # Errors
-/// When one refuses, or controllers are asked and there is something to ask.
+/// Fails if a broker rejects the request, or if a query is needed but the client is connected to
+/// controllers.
 pub(super) async fn directories_of(
     cluster: &Administration,
     replicas: &BTreeSet<Replica>,
@@ -81,11 +83,11 @@ pub(super) async fn directories_of(
     Ok(by_replica)
 }
 
-/// Starts to move replicas to these log directories. A replica that its broker does not have yet is
-/// tried again until the timeout.
+/// Starts to move replicas to the given log directories. If a broker does not have its replica yet,
+/// the request is retried until the timeout.
 ///
 /// # Errors
-/// When a broker refuses, or the time is over.
+/// Fails if a broker rejects a move, or the timeout expires.
 pub(super) async fn begin_moves(
     admin: &Admin,
     mut pending: BTreeMap<Replica, String>,
@@ -113,7 +115,7 @@ pub(super) async fn begin_moves(
                 format!("Timed out before log directory move{s} could be started for: {pending}");
             return Err(anyhow!(Terse(message)));
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_BACKOFF).await;
     }
 }
 

@@ -13,7 +13,6 @@ use terminal::output::Output;
 
 use super::execute::Execution;
 
-/// The brokers to empty.
 #[derive(Debug)]
 pub(super) struct Drain {
     brokers: Vec<i32>,
@@ -22,7 +21,7 @@ pub(super) struct Drain {
 
 impl Drain {
     /// # Errors
-    /// When an argument is not a number.
+    /// Fails if an argument is not a number.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let ids = parsed.values.all("drain-broker").flat_map(|list| list.split(','));
         let ids = ids.map(|id| {
@@ -34,7 +33,7 @@ impl Drain {
     }
 
     /// # Errors
-    /// When too few brokers remain, a partition is offline, or the cluster refuses.
+    /// Fails if too few brokers remain, a partition is offline, or the cluster rejects a request.
     pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let Proposal { targets, sourceless } = proposal(cluster, &self.brokers).await?;
         let brokers = id_list("broker", &self.brokers);

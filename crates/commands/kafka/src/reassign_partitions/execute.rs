@@ -22,19 +22,17 @@ use super::{Terse, assignment, timeout, wait};
 use crate::support::json_file;
 use crate::support::single_value::SingleValue;
 
-/// The moves to start, and their limits.
 #[derive(Debug)]
 pub(super) struct Execution {
     targets: BTreeMap<TopicPartition, Vec<i32>>,
     directories: BTreeMap<Replica, String>,
-    /// Whether the user has chosen the brokers, which must all run then. A proposal of this tool
-    /// may keep a replica on a broker that is down.
-    /// The text of the plan's file, if the plan is from a file.
+    /// The text of the plan's file, if the user has chosen the brokers. All those brokers must be
+    /// running, whereas a proposal of this tool may keep a replica on a broker that is down.
     file: Option<String>,
     is_additional: bool,
     waits: bool,
     allow_replication_factor_change: bool,
-    /// Bytes per second; none keeps the present limit.
+    /// The throttle between brokers, in bytes per second. `None` keeps the current throttle.
     brokers_rate: Option<i64>,
     directories_rate: Option<i64>,
     timeout: Duration,
@@ -42,7 +40,7 @@ pub(super) struct Execution {
 
 impl Execution {
     /// # Errors
-    /// When an argument is no number, or the text is no plan that can be carried out.
+    /// Fails if an argument is not a number, or the text is not an executable plan.
     pub(super) fn of(parsed: &Parsed, text: &str) -> Result<Self> {
         let Plan { partitions, directories } = Plan::parse_executable(text)?;
         let targets = partitions.into_iter().collect_map();
@@ -54,10 +52,10 @@ impl Execution {
         })
     }
 
-    /// An execution of nothing yet.
+    /// Reads the options of an execution that has no moves yet.
     ///
     /// # Errors
-    /// When an argument is no number.
+    /// Fails if an argument is not a number.
     pub(super) fn without_plan(parsed: &Parsed) -> Result<Self> {
         let rate = |option| {
             let rate = parsed.number::<i64>(option)?;
@@ -77,12 +75,11 @@ impl Execution {
         })
     }
 
-    /// The same for these partitions with their new replicas.
     pub(super) fn with_proposal(self, targets: BTreeMap<TopicPartition, Vec<i32>>) -> Self {
         Self { targets, ..self }
     }
 
-    /// Prints the place of a partition's entry in the file.
+    /// Prints the line of the plan's file that has the entry for `partition`.
     fn report_entry(&self, partition: Option<&TopicPartition>) {
         if let (Some(text), Some(partition)) = (&self.file, partition) {
             json_file::report_entry(text, partition);
@@ -90,10 +87,10 @@ impl Execution {
     }
 
     /// # Errors
-    /// When the cluster refuses a partition, or others move already and that is not meant.
+    /// Fails if the cluster rejects a move, or if reassignments are running without `--additional`.
     pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
-        let under_way = cluster.reassignments().await?;
-        if !self.is_additional && !under_way.is_empty() {
+        let in_flight = cluster.reassignments().await?;
+        if !self.is_additional && !in_flight.is_empty() {
             return Err(anyhow!(Terse(IN_THE_WAY.to_owned())));
         }
         let known = cluster.node_ids().await?;
@@ -124,7 +121,7 @@ impl Execution {
             writeln!(out, "Warning: You must run {advice} to ensure the throttle is removed.")?;
         }
         if let Some(rate) = self.brokers_rate {
-            let now = (&under_way, &current);
+            let now = (&in_flight, &current);
             throttles::limit_brokers(cluster, now, &self.targets, rate, out).await?;
         }
         if let Some(rate) = self.directories_rate {
@@ -148,7 +145,8 @@ impl Execution {
         if is_throttled && cluster.reassignments().await?.is_empty() {
             match self.file.is_some() {
                 true => plan.clear_throttles(cluster, out).await?,
-                // A repeated command proposes only the partitions that have not moved yet.
+                // A repeated command proposes only the partitions that have not moved yet, so the
+                // plan may lack topics that an earlier run has throttled.
                 false => throttles::clear_all(cluster, out).await?,
             }
         } else if is_throttled {
@@ -190,7 +188,7 @@ const IN_THE_WAY: &str = "Cannot execute because there is an existing partition 
                           addition to the existing one. The --additional flag can also be used to \
                           change the throttle by resubmitting the current reassignment.";
 
-/// A line for each partition that was refused.
+/// Returns a line for each partition that the cluster has rejected.
 pub(super) fn refusals(refused: &BTreeMap<TopicPartition, Exception>) -> String {
     let lines = refused.iter();
     let lines = lines.map(|(partition, why)| format!("{partition}: {}", why.message));

@@ -10,7 +10,6 @@ use terminal::output::Output;
 use super::execute::Execution;
 use crate::support::single_value::SingleValue;
 
-/// The target replication factor.
 #[derive(Debug)]
 pub(super) struct Factor {
     count: usize,
@@ -21,7 +20,7 @@ pub(super) struct Factor {
 
 impl Factor {
     /// # Errors
-    /// When an argument is no number, or none that partitions can have.
+    /// Fails if an argument is not a number, or the replication factor is below 1.
     pub(super) fn of(parsed: &Parsed) -> Result<Self> {
         let count = parsed.number::<i64>("replication-factor")?;
         let count = count.and_then(|count| usize::try_from(count).ok()).filter(|count| *count > 0);
@@ -34,8 +33,8 @@ impl Factor {
     }
 
     /// # Errors
-    /// When there are too few brokers, one with replicas does not run, the cluster refuses, or
-    /// partitions move already.
+    /// Fails if there are too few brokers, a broker with replicas is down, the cluster rejects a
+    /// request, or other reassignments are running.
     pub(super) async fn run(self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let targets = proposal(cluster, &self.topics, self.count, out).await?;
         if targets.is_empty() {

@@ -1,4 +1,4 @@
-//! `--generate`: the present replicas of topics, and a proposal for these brokers.
+//! `--generate`: prints the current assignment of topics, and proposes one for the given brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -19,7 +19,6 @@ use crate::support::json_file;
 use crate::support::random::Random;
 use crate::support::single_value::SingleValue;
 
-/// The topics and brokers of a proposal.
 #[derive(Debug)]
 pub(super) struct Wanted {
     topics: BTreeSet<String>,
@@ -29,7 +28,7 @@ pub(super) struct Wanted {
 
 impl Wanted {
     /// # Errors
-    /// When brokers are no numbers, the text is no file of topics, or something stands there twice.
+    /// Fails if a broker id is not a number, the topics file is invalid, or a list has duplicates.
     pub(super) fn of(parsed: &Parsed, text: &str) -> Result<Self> {
         let brokers = parsed.single("broker-list")?.unwrap_or_default();
         let brokers = brokers.trim_end_matches(',').split(',').map(|id| {
@@ -54,7 +53,7 @@ impl Wanted {
     }
 
     /// # Errors
-    /// When a topic does not exist, or there are too few brokers for its replicas.
+    /// Fails if a topic does not exist, or there are too few brokers for its replicas.
     pub(super) async fn run(&self, cluster: &Administration, out: &mut dyn Output) -> Result<()> {
         let current = replicas::of_topics(cluster, &self.topics.iter().collect_set()).await?;
         let directories = directories::current(cluster, &current).await?;

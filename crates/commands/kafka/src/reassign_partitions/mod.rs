@@ -1,11 +1,12 @@
 //! `klamm reassign-partitions` (`kafka-reassign-partitions`): moves partitions to other brokers and
 //! other log directories.
 //!
-//! Departures from Kafka's tool: brokers and topics are named in their order, where Kafka's
-//! tool has no fixed order in part; a file that is no JSON is refused in other words; a file whose
-//! list has a misspelled name is refused, where Kafka's tool reads it as empty.
-//! `--drain-broker`, `--replication-factor`, `--clear-throttles`, `--wait` and the progress at a
-//! terminal are additions.
+//! Differences from Kafka's tool:
+//! - Brokers and topics are always printed in sorted order.
+//! - The error message for a file with invalid JSON differs.
+//! - A file whose list has a misspelled name is rejected. Kafka's tool reads such a file as empty.
+//! - `--drain-broker`, `--replication-factor`, `--clear-throttles`, `--wait` and the progress at a
+//!   terminal are additions.
 
 mod assignment;
 mod cancel;
@@ -62,10 +63,10 @@ impl fmt::Display for Terse {
 
 impl std::error::Error for Terse {}
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (parsed, action) = options::read(&call.program, &call.arguments)?;
     let Some(action) = action else {
@@ -151,7 +152,6 @@ async fn list(cluster: &Administration, out: &mut dyn Output) -> Result<()> {
     Ok(())
 }
 
-/// An action with its arguments and files.
 enum Task {
     Generate(Wanted),
     Execute(Execution),
@@ -183,7 +183,7 @@ impl Task {
     }
 }
 
-/// The longest wait until a move starts.
+/// Reads `--timeout`, the longest wait for a move between log directories to start.
 fn timeout(parsed: &Parsed) -> Result<Duration> {
     let timeout_ms = parsed.number::<i64>("timeout")?.unwrap_or(10_000);
     let timeout_ms = u64::try_from(timeout_ms).unwrap_or(0);

@@ -1,4 +1,4 @@
-//! The options of the tool, and the checks which of them exclude each other.
+//! The options of the tool, and their valid combinations.
 
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, UsageError, missing_option};
@@ -99,7 +99,6 @@ pub const TOOL: Tool = Tool {
     ],
 };
 
-/// The action of a call.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
     Generate,
@@ -112,7 +111,7 @@ pub(super) enum Action {
     ClearThrottles,
 }
 
-/// Those of Kafka's tool come first.
+/// The option of each action. The actions that Kafka's tool also has come first.
 const ACTIONS: [(&str, Action); 8] = [
     ("generate", Action::Generate),
     ("execute", Action::Execute),
@@ -134,7 +133,7 @@ impl Action {
         }
     }
 
-    /// The options that an action takes, besides the configuration of the client.
+    /// The optional options of an action, apart from those that configure the client.
     const fn permitted_options(self) -> &'static [&'static str] {
         match self {
             Self::Generate => &["bootstrap-server", "disable-rack-aware"],
@@ -161,10 +160,10 @@ impl Action {
     }
 }
 
-/// Reads the arguments. There is no action if only the version is asked for.
+/// Reads the arguments. The action is `None` if `--version` is given.
 ///
 /// # Errors
-/// When they are not arguments of this tool, or do not go together.
+/// Fails if an option is unknown, or the combination of options is invalid.
 pub(super) fn read(
     program: &str,
     arguments: &[String],
@@ -179,7 +178,7 @@ pub(super) fn read(
     }
 }
 
-/// The action, if the options can be combined.
+/// Checks the combination of options, and returns the action.
 fn action(parsed: &Parsed) -> Result<Action, String> {
     let values = &parsed.values;
     let given = ACTIONS.into_iter().filter(|(name, _)| values.has(name));

@@ -1,4 +1,4 @@
-//! The file with the new replicas of partitions: JSON of version 1.
+//! Parses and checks a plan: the JSON file (version 1) with the target replicas of partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -13,21 +13,20 @@ use terminal::measures::join;
 
 use crate::support::json_file::{self, Field};
 
-/// The name for any log directory.
+/// The `log_dirs` entry that leaves the choice of the log directory to the broker.
 pub(super) const ANY: &str = "any";
 
 const NOT_JSON: &str = "The file is not a valid JSON";
 
-/// The new replicas of partitions.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plan {
-    /// The brokers of each partition, the preferred leader first; in the order of the file.
+    /// The partitions in the order of the file, each with its brokers (preferred leader first).
     pub(super) partitions: Vec<(TopicPartition, Vec<i32>)>,
-    /// The log directories of replicas for which one is named.
+    /// The target log directory of each replica for which the plan names a directory.
     pub(super) directories: BTreeMap<Replica, String>,
 }
 
-/// A replica of a partition; ordered by broker.
+/// A replica of a partition. Replicas sort by broker first.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Replica {
     pub(super) broker: i32,
@@ -54,15 +53,15 @@ impl Plan {
     }
 
     /// # Errors
-    /// When the text is no such file.
+    /// Fails if the text is not a valid plan.
     pub(super) fn parse(text: &str) -> Result<Self> {
         Self::of(&json_file::parse(text, NOT_JSON)?.root_of_version_1()?.content("partitions")?)
     }
 
-    /// Parses a plan to be executed: it is not empty and names nothing twice.
+    /// Parses a plan for `--execute`, which must not be empty or contain duplicates.
     ///
     /// # Errors
-    /// When the text is not such a plan.
+    /// Fails if the text is not such a plan.
     pub(super) fn parse_executable(text: &str) -> Result<Self> {
         let json = json_file::parse(text, NOT_JSON)?;
         let root = json.root_of_version_1()?;
@@ -109,7 +108,7 @@ impl Plan {
         Ok(())
     }
 
-    /// Checks in the order of Kafka's tool. `entries` has the object of each partition.
+    /// Runs the checks in the same order as Kafka's tool. `entries` has each partition's object.
     fn check(&self, entries: &[Field<'_>]) -> Result<()> {
         let all = || self.partitions.iter().zip(entries);
         if let Some((_, entry)) = all().find(|((_, replicas), _)| replicas.is_empty()) {

@@ -1,4 +1,4 @@
-//! Bytes, rate and time left of reassignments, from samples of the sizes of their replicas.
+//! Estimates the copied bytes, rate and time left of reassignments by sampling replica sizes.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -10,21 +10,20 @@ use terminal::measures::{bytes, duration};
 use terminal::output::{Cell, Column, Layout, Output, Table};
 use tokio::time::{Instant, sleep};
 
-/// The time between the two samples of a table. Throttled replicas fetch in bursts.
+/// The time between the two samples of a table, which allows for the bursts of throttled fetches.
 const SAMPLE_INTERVAL: Duration = Duration::from_millis(1500);
 /// The time over which a meter averages the rate.
 const WINDOW: Duration = Duration::from_secs(30);
 
-/// The sizes of new replicas; none where a broker does not respond.
+/// The sizes of new replicas. A size is `None` if a broker does not respond.
 pub(super) type Sample = BTreeMap<Destination, Option<Transfer>>;
 
-/// Progress with its speed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Estimate {
     pub(super) transfer: Transfer,
-    /// None before the second sample.
+    /// `None` before the second sample.
     pub(super) bytes_per_second: Option<u64>,
-    /// None unless the copy gains on its source, which producers may be writing to.
+    /// `None` unless the copy is catching up with its source, to which producers may be writing.
     pub(super) seconds_left: Option<u64>,
 }
 
@@ -38,7 +37,7 @@ pub(super) struct Meter {
     history: VecDeque<(Instant, Transfer)>,
 }
 
-/// Measures these replicas. Controllers know no sizes, so the sample is empty when one is asked.
+/// Measures these replicas. The sample is empty on a connection to controllers, which lack sizes.
 pub(super) async fn sample(cluster: &Administration, destinations: Vec<Destination>) -> Sample {
     let Some(probe) = cluster.probe().filter(|_| !destinations.is_empty()) else {
         return Sample::new();
@@ -53,7 +52,7 @@ pub(super) async fn sample(cluster: &Administration, destinations: Vec<Destinati
 /// Prints a row for each of these replicas and their total, if the output is a terminal.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the output cannot be written.
 pub(super) async fn print_at_terminal(
     cluster: &Administration,
     destinations: Vec<Destination>,
@@ -94,7 +93,7 @@ fn table(first: &Sample, second: &Sample, elapsed: Duration) -> Table {
 }
 
 impl Meter {
-    /// Adds a sample. Replicas that it no longer lists have finished.
+    /// Adds a sample. A replica that the sample no longer lists counts as finished.
     pub(super) fn record(&mut self, now: Instant, sample: Sample) -> Estimate {
         let finished = self.running.extract_if(.., |replica, _| !sample.contains_key(replica));
         self.finished_bytes += finished.map(|(_, transfer)| transfer.total_bytes).sum::<u64>();
@@ -129,7 +128,7 @@ impl Estimate {
         }
     }
 
-    /// Such as `1.0 GiB of 4.0 GiB (25 %), 50.0 MiB/s, 1 min 2 s left`.
+    /// Formats the estimate, as in `1.0 GiB of 4.0 GiB (25 %), 50.0 MiB/s, 1 min 2 s left`.
     pub(super) fn text(&self) -> String {
         let Transfer { copied_bytes, total_bytes } = self.transfer;
         let mut text = format!("{} of {}", bytes(copied_bytes), bytes(total_bytes));

@@ -1,4 +1,4 @@
-//! The log directory of a replica, and the progress of its move to another one.
+//! The log directory of a replica, and the progress of its move to another directory.
 
 use terminal::json_line::Object;
 
@@ -10,17 +10,15 @@ pub(super) const COMPLETED: &str = "COMPLETED";
 pub(super) const IN_PROGRESS: &str = "IN_PROGRESS";
 pub(super) const INACTIVE: &str = "INACTIVE";
 
-/// The log directories of a replica.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct ReplicaDirectories {
-    /// None if the replica is in no directory that can be read.
+    /// `None` if the replica is not in any readable directory.
     pub(super) current: Option<String>,
-    /// The directory that it is being copied to.
+    /// The directory to which the replica is being copied.
     pub(super) future: Option<String>,
 }
 
 impl ReplicaDirectories {
-    /// Whether the replica is being copied.
     pub(super) const fn is_moving(&self) -> bool {
         self.current.is_some() && self.future.is_some()
     }

@@ -1,4 +1,4 @@
-//! `--verify`: the progress of a plan.
+//! `--verify`: prints the progress of a plan.
 
 use std::collections::BTreeMap;
 
@@ -20,20 +20,20 @@ use super::replica_directories::{COMPLETED, IN_PROGRESS, INACTIVE};
 use super::wait::Remaining;
 use crate::support::json_fields::JsonFields;
 
-/// Prints the progress of each partition, and removes the limits when no partition is being moved.
+/// Prints the progress of each partition, and removes the throttles once nothing is being moved.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub(super) async fn run(
     cluster: &Administration,
     plan: &Plan,
     keeps_throttles: bool,
     out: &mut dyn Output,
 ) -> Result<()> {
-    let under_way = cluster.reassignments().await?;
+    let in_flight = cluster.reassignments().await?;
     let topics = plan.partitions.iter().map(|(it, _)| &it.topic);
     let current = replicas::current(cluster, &topics.collect_set()).await?;
-    let statuses = statuses(plan, &under_way, &current);
+    let statuses = statuses(plan, &in_flight, &current);
     out.rows(statuses.iter().map(Status::object), || text(&statuses))?;
     let moved = plan.directories.keys().cloned().collect_set();
     let by_replica = directories_of(cluster, &moved).await?;
@@ -47,9 +47,9 @@ pub(super) async fn run(
         progress.collect::<Vec<_>>().join("\n") + "\n"
     })?;
     let is_moving =
-        !under_way.is_empty() || by_replica.values().any(|directories| directories.is_moving());
+        !in_flight.is_empty() || by_replica.values().any(|directories| directories.is_moving());
     if is_moving && out.is_terminal() {
-        let remaining = Remaining::of(cluster, under_way, Some(plan)).await?;
+        let remaining = Remaining::of(cluster, in_flight, Some(plan)).await?;
         progress::print_at_terminal(cluster, remaining.destinations, out).await?;
     }
     if is_moving || keeps_throttles {
@@ -58,19 +58,18 @@ pub(super) async fn run(
     plan.clear_throttles(cluster, out).await
 }
 
-/// The progress of a partition.
 #[derive(Debug)]
 struct Status<'a> {
     partition: &'a TopicPartition,
-    is_under_way: bool,
+    is_in_flight: bool,
     current: &'a [i32],
     target: &'a [i32],
 }
 
-/// The progress of the partitions of a plan, in their order.
+/// Returns the status of each partition of a plan, sorted by partition.
 fn statuses<'a>(
     plan: &'a Plan,
-    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    in_flight: &BTreeMap<TopicPartition, Reassignment>,
     current: &'a BTreeMap<TopicPartition, Vec<i32>>,
 ) -> Vec<Status<'a>> {
     let targets = plan.partitions.iter();
@@ -78,7 +77,7 @@ fn statuses<'a>(
         targets.map(|(partition, replicas)| (partition, replicas)).collect_map();
     let statuses = targets.into_iter().map(|(partition, target)| Status {
         partition,
-        is_under_way: under_way.contains_key(partition),
+        is_in_flight: in_flight.contains_key(partition),
         current: current.get(partition).map_or(&[], Vec::as_slice),
         target,
     });
@@ -94,7 +93,7 @@ fn text(statuses: &[Status<'_>]) -> String {
 impl Status<'_> {
     fn object(&self) -> Object {
         let status = match () {
-            () if self.is_under_way => IN_PROGRESS,
+            () if self.is_in_flight => IN_PROGRESS,
             () if self.current == self.target => COMPLETED,
             () => INACTIVE,
         };
@@ -107,7 +106,7 @@ impl Status<'_> {
     fn line(&self) -> String {
         let name = self.partition;
         match () {
-            () if self.is_under_way => {
+            () if self.is_in_flight => {
                 format!("Reassignment of partition {name} is still in progress.")
             }
             () if self.current == self.target => {
@@ -139,7 +138,7 @@ mod tests {
             ],
             directories: BTreeMap::new(),
         };
-        let under_way = BTreeMap::from([(partition(1), Reassignment::default())]);
+        let in_flight = BTreeMap::from([(partition(1), Reassignment::default())]);
         let current = BTreeMap::from([
             (partition(0), vec![1]),
             (partition(1), vec![1, 2]),
@@ -152,7 +151,7 @@ Reassignment of partition t-1 is still in progress.
 There is no active reassignment of partition t-2, but replica set is 3,2 rather than 2,3.
 There is no active reassignment of partition t-7, but replica set is  rather than 2.
 ";
-        let statuses = statuses(&plan, &under_way, &current);
+        let statuses = statuses(&plan, &in_flight, &current);
         assert_eq!(text(&statuses), expected);
         let check = |index: usize, expected: &str| {
             let expected = format!(r#"{{"topic":"t","partition":{index},{expected}}}"#);

@@ -23,7 +23,7 @@ use super::progress::{Estimate, Meter, sample};
 
 /// The backoff between polls.
 const BACKOFF: Backoff = Backoff::from_millis(100, 2_000);
-/// The time between two lines of progress; a terminal redraws one line after each poll.
+/// The time between two progress lines. At a terminal, one line is redrawn after each poll instead.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 /// The time that brokers may take to apply what the controller has completed.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(5);
@@ -34,10 +34,10 @@ pub(super) struct Remaining {
     pub(super) destinations: Vec<Destination>,
 }
 
-/// Waits until the moves of a plan are over, or without a plan all reassignments.
+/// Waits until the moves of a plan have ended. Without a plan, waits for all reassignments.
 ///
 /// # Errors
-/// When the cluster refuses or does not respond.
+/// Fails if the cluster rejects a request or does not respond.
 pub(super) async fn until_over(
     cluster: &Administration,
     plan: Option<&Plan>,
@@ -65,10 +65,10 @@ pub(super) async fn until_over(
     Ok(())
 }
 
-/// The partitions of a finished plan whose replicas differ from it, as after a cancellation.
+/// Returns the partitions whose replicas differ from a finished plan, such as after a cancellation.
 ///
 /// # Errors
-/// When the cluster refuses or does not respond.
+/// Fails if the cluster rejects a request or does not respond.
 pub(super) async fn off_target(
     cluster: &Administration,
     plan: &Plan,
@@ -90,11 +90,10 @@ pub(super) async fn off_target(
 }
 
 impl Remaining {
-    /// The part of `running` that belongs to the plan, and the plan's moves between log
-    /// directories.
+    /// Collects the plan's reassignments in `running`, and its moves between log directories.
     ///
     /// # Errors
-    /// When a broker refuses.
+    /// Fails if a broker rejects the request.
     pub(super) async fn of(
         cluster: &Administration,
         mut running: BTreeMap<TopicPartition, Reassignment>,

@@ -12,7 +12,7 @@ use super::settings::settings;
 #[derive(Debug)]
 pub struct Decoder {
     parts: Vec<(Part, Registry)>,
-    /// Set if the id follows each key and value.
+    /// The separator before the schema id, if an id is printed after each key and value.
     id_separator: Option<String>,
 }
 
@@ -36,7 +36,7 @@ impl Decoder {
         Ok(Self { parts, id_separator: has_ids.then(|| separator.to_owned()) })
     }
 
-    /// Blocks while it fetches a schema.
+    /// Returns the record with JSON in place of encoded parts. Blocks while it fetches a schema.
     pub fn decode<'a>(&self, record: &'a ConsumerRecord) -> Result<Cow<'a, ConsumerRecord>> {
         let mut decoded = Cow::Borrowed(record);
         for (part, registry) in &self.parts {

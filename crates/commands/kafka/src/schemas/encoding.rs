@@ -1,4 +1,4 @@
-//! Encodes the JSON keys and values of lines, with the properties of Confluent's readers.
+//! Encodes the JSON keys and values of input lines, configured like Confluent's message readers.
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{Properties, Record};
@@ -14,7 +14,7 @@ pub struct GivenSchema {
     part: Part,
     format: Format,
     registry: Registry,
-    /// None for a schema by id, or for the latest version.
+    /// `None` if the schema is selected by its id, or is the subject's latest version.
     text: Option<String>,
     references: Vec<Reference>,
     /// The full name of a Protobuf message.
@@ -28,7 +28,7 @@ pub struct Encoder {
 }
 
 impl GivenSchema {
-    /// The schemas of the values, and of the keys if lines have one that is not plain text.
+    /// Reads the value schema, and also the key schema if lines have a key that is not plain text.
     pub(crate) fn read_all(
         format: super::Format,
         properties: &Properties,
@@ -51,7 +51,7 @@ impl GivenSchema {
     fn read(format: Format, properties: &Properties, part: Part) -> Result<Self> {
         let get = |suffix| properties.get(&format!("{part}.{suffix}"));
         let mut settings = settings(properties, "");
-        // The older name.
+        // `auto.register` is the older name of `auto.register.schemas`.
         settings.extend(
             properties.get("auto.register").map(|it| ("auto.register.schemas".into(), it.into())),
         );
@@ -101,9 +101,9 @@ impl GivenSchema {
         let mut definition = None;
         if let Some(text) = text {
             let defined = registry.define(format, &text, references).await;
-            let defined = defined.and_then(|it| match &message {
-                Some(name) => it.with_message(name),
-                None => Ok(it),
+            let defined = defined.and_then(|parsed| match &message {
+                Some(name) => parsed.with_message(name),
+                None => Ok(parsed),
             });
             definition = Some(defined.with_context(|| format!("read {part}.schema"))?);
         }
@@ -112,7 +112,7 @@ impl GivenSchema {
 }
 
 impl Encoder {
-    /// Null stays null. `number` is that of the record's line.
+    /// Encodes the key or the value in place, unless it is null. `number` is the input line number.
     pub async fn encode(&self, record: &mut Record, number: u64) -> Result<()> {
         let Some(text) = self.part.choose(&record.key, &record.value) else { return Ok(()) };
         let context = || format!("encode the {} of line {number}", self.part);

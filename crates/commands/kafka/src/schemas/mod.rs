@@ -70,7 +70,7 @@ pub struct Decoded {
     pub schema_id: serde_json::Value,
 }
 
-/// The name of Confluent's formatter or reader for a format. `kind` is the end of that name.
+/// Returns the class name of Confluent's formatter or reader for a format. `kind` ends the name.
 pub(crate) fn class_of(format: Format, kind: &str) -> String {
     let start = match format {
         Format::Avro => "Avro",
@@ -96,7 +96,7 @@ pub(crate) fn with_registry(mut properties: Properties, target: &Target) -> Resu
     target.check_settings("the command line", given)?;
     for (name, value) in settings.into_iter().filter(|_| !has_url) {
         properties.set_default(&name, value);
-        // A format without schemas must not report the setting as unknown.
+        // Mark the setting as read, so that a format without schemas does not report it as unknown.
         properties.get(&name);
     }
     Ok(properties)
@@ -106,8 +106,8 @@ pub(crate) fn is_deserializer(class: &str) -> bool {
     class.starts_with(PACKAGE) && class.ends_with("Deserializer")
 }
 
-/// Whether the `key` or the `value` has a deserializer of Confluent. `is_default` decides if the
-/// properties name no deserializer.
+/// Returns whether `part` (`key` or `value`) has one of Confluent's deserializers. Returns
+/// `is_default` if the properties name no deserializer.
 pub(crate) fn has_schema(properties: &Properties, part: &str, is_default: bool) -> bool {
     properties.get(&format!("{part}.deserializer")).map_or(is_default, is_deserializer)
 }

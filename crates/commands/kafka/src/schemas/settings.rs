@@ -1,4 +1,4 @@
-//! The settings of the registry among the properties of a formatter or a reader.
+//! Extracts the registry's settings from the properties of a formatter or a reader.
 
 use client::Properties;
 use security::ConfigMap;

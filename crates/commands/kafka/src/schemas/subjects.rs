@@ -1,4 +1,4 @@
-//! The schemas of `klamm consume` and `klamm produce`, which find them without being told.
+//! Finds the schemas for `klamm consume` and `klamm produce`, so that the user need not name them.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::{Decoded, Field};
 
-/// A registry that is only read.
+/// Read-only access to a schema registry.
 #[derive(Debug)]
 pub struct Subjects {
     registry: Registry,
@@ -22,10 +22,10 @@ impl Subjects {
         Ok(Self { detector: Detector::new(&registry), registry })
     }
 
-    /// The key or the value as JSON, or none if it has no known schema.
+    /// Returns the key or the value as JSON, or `None` if that field has no known schema.
     ///
     /// # Errors
-    /// When the registry fails, because the record may have a schema then.
+    /// Fails if the registry fails, because it is then unknown whether the record has a schema.
     pub fn decode(&self, record: &ConsumerRecord, field: Field) -> Result<Option<Decoded>> {
         let part = part(field);
         let Some(bytes) = part.choose(&record.key, &record.value) else { return Ok(None) };
@@ -42,8 +42,8 @@ impl Subjects {
         Ok(json.map(|json| Decoded { json, schema_id }))
     }
 
-    /// The schema ids of a topic's subject, with the latest version first. It is empty if the topic
-    /// has no subject for this field.
+    /// Returns the schema ids of a topic's subject, with the latest version first. The list is
+    /// empty if the topic has no subject for this field.
     pub async fn ids(&self, topic: &str, field: Field, with_earlier: bool) -> Result<Vec<u32>> {
         // The name of a topic needs no escaping in a path.
         let path = format!("/subjects/{topic}-{}/versions", part(field));

@@ -34,7 +34,9 @@ pub(super) async fn delete_offsets(
         ErrorCode::NON_EMPTY_GROUP,
     ];
     let mut errors = results.values().filter_map(|result| result.as_ref().err());
-    if let Some(error) = errors.find(|it| it.code().is_some_and(|code| of_group.contains(&code))) {
+    if let Some(error) =
+        errors.find(|error| error.code().is_some_and(|code| of_group.contains(&code)))
+    {
         out.heading(&format!("\nError: {error}"))?;
     }
     let rows = results.iter().map(|(topic, result)| {

@@ -45,14 +45,14 @@ pub fn offsets_table(
     offsets: &BTreeMap<TopicPartition, ShareOffset>,
     is_verbose: bool,
 ) -> Table {
-    let rows = offsets.iter().map(|(TopicPartition { topic, partition }, it)| {
+    let rows = offsets.iter().map(|(TopicPartition { topic, partition }, offset)| {
         vec![
             Cell::of(group),
             Cell::of(topic.as_str()),
             Cell::of(*partition),
-            Cell::of(it.leader_epoch),
-            Cell::of(it.start_offset),
-            Cell::of(it.lag).mark(Style::Warning, it.lag.is_some_and(|lag| lag > 0)),
+            Cell::of(offset.leader_epoch),
+            Cell::of(offset.start_offset),
+            Cell::of(offset.lag).mark(Style::Warning, offset.lag.is_some_and(|lag| lag > 0)),
         ]
     });
     Table {

@@ -1,8 +1,8 @@
 //! `klamm share-groups` (`kafka-share-groups`): lists, describes and deletes share groups, resets
 //! or deletes their start offsets, and resends their dead letters.
 //!
-//! As in Kafka's tool, only invalid arguments and a reset of an active group exit with 1, and
-//! so does a failed resend. Groups are printed in the order of their names.
+//! As in Kafka's tool, invalid arguments and a reset of an active group exit with 1, and other
+//! failures exit with 0. A failed resend also exits with 1. Groups are printed in sorted order.
 
 mod change;
 mod describe;
@@ -28,10 +28,10 @@ pub use describe::offsets_table;
 use options::RESEND;
 pub use options::TOOL;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are invalid. Later failures are printed, as by Kafka's tool.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {

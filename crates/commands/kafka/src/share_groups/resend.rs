@@ -1,11 +1,12 @@
-//! `--resend-dead-letters`: writes the dead letters of a group back to their partitions.
+//! `--resend-dead-letters`: writes the dead letters of a group back to their original partitions.
 //!
-//! Its progress is the committed offsets of a consumer group, so the next run continues behind it.
+//! A run commits its progress as the offsets of a consumer group, and the next run resumes there.
 //!
 //! Invariants:
-//! - An offset is committed after the records before it are acknowledged: an interrupted run may
-//!   resend a record twice, but skips none.
-//! - A run ends at the end offsets of its start, so a record that fails again does not circulate.
+//! - An offset is committed only after the records before it are acknowledged. An interrupted run
+//!   may therefore cause a record to be resent twice, but never to be skipped.
+//! - A run stops at the end offset that it read before processing a partition, so a record that
+//!   fails again is not resent in a loop.
 //! - A run that was paused, and has lost its lock to another run, stops before its next batch.
 
 use std::collections::BTreeMap;
@@ -36,14 +37,14 @@ const PROGRESS_RETENTION: Duration = Duration::from_secs(100 * 365 * 24 * 3600);
 const REFUSALS: [ErrorCode; 3] =
     [ErrorCode::INVALID_RECORD, ErrorCode::MESSAGE_TOO_LARGE, ErrorCode::RECORD_LIST_TOO_LARGE];
 
-/// The partition and the offset of a letter's record.
+/// The partition and the offset of a dead letter's original record.
 type Origin = (TopicPartition, i64);
 
 /// The numbers of dead letters of one partition.
 #[derive(Default)]
 struct Counts {
     resent: u64,
-    /// Those whose record is gone, or is refused by its topic.
+    /// The dead letters whose original record no longer exists, or is rejected by its topic.
     missing: u64,
 }
 
@@ -52,15 +53,15 @@ struct Resend<'a> {
     admin: &'a Admin,
     group: &'a str,
     progress_group: String,
-    /// The committed offset of the current partition, as this run knows it.
+    /// The committed offset of the current partition, as this run last read or wrote it.
     progress: i64,
     timeout: Duration,
     letters: Consumer,
-    /// Reads the records of letters that have no copy.
+    /// Reads the original record if a dead letter does not contain a copy.
     originals: Consumer,
     /// None in a dry run.
     producer: Option<Producer>,
-    /// None for a topic that does not exist.
+    /// A cache of the original topics. The value is `None` for a topic that does not exist.
     topics: BTreeMap<String, Option<Arc<Topic>>>,
     counts: BTreeMap<TopicPartition, Counts>,
     /// Whether letters were deleted before they were resent.
@@ -81,7 +82,7 @@ pub(super) async fn run(
     };
     let progress_group = format!("{group}.resend");
     let letters = consumer().group_id(&progress_group);
-    // The topic has accepted each record before, so raise the producer's own size limit.
+    // The topic has already accepted each record once, so the producer's size limit is raised.
     let size_max = DEFAULT_BUFFER_MEMORY.to_string();
     let producer = Producer::builder(cluster).property("max.request.size", &size_max);
     // A record may fit its topic only if it is compressed.
@@ -103,7 +104,7 @@ pub(super) async fn run(
         originals: consumer()
             .auto_offset_reset(OffsetReset::Earliest)
             .max_poll_records(1)
-            // A seek waits for the fetch in flight.
+            // A seek waits for the fetch in flight, so fetches must be short.
             .property("fetch.max.wait.ms", "5")
             .build()?,
         producer: is_executed.then_some(producer),
@@ -219,7 +220,7 @@ impl Resend<'_> {
         *if failure.is_some() { &mut counts.missing } else { &mut counts.resent } += 1;
     }
 
-    /// The record to resend; none if it is gone, or its partition is.
+    /// Returns the record to resend, or `None` if the original record or its partition is gone.
     async fn record_of(
         &mut self,
         mut letter: ConsumerRecord,
@@ -235,7 +236,7 @@ impl Resend<'_> {
         };
         let topic_id =
             letter.headers.pop_if(|it| it.key == SOURCE_TOPIC_ID).and_then(|it| it.value);
-        // Earlier headers with these keys are the record's own.
+        // Remove only the last header with each key. Earlier headers belong to the original record.
         for key in [TOPIC, PARTITION, OFFSET, GROUP, DELIVERY_COUNT, MESSAGE] {
             if let Some(index) = letter.headers.iter().rposition(|it| it.key == key) {
                 letter.headers.remove(index);
@@ -293,7 +294,7 @@ impl Resend<'_> {
     }
 }
 
-/// The next records below `end`; none when the position has reached it.
+/// Polls for the next records below `end`. Returns no records once the position has reached `end`.
 async fn poll_below(
     consumer: &mut Consumer,
     partition: &TopicPartition,
@@ -314,7 +315,7 @@ async fn poll_below(
     Ok(Vec::new())
 }
 
-/// Does not create it.
+/// Looks up a topic without creating it.
 async fn find_topic(cluster: &Cluster, name: &str) -> Result<Option<Arc<Topic>>> {
     let metadata = cluster.refresh(&[name]).await?;
     match metadata.topic_error(name) {
@@ -327,7 +328,7 @@ fn header<'a>(letter: &'a ConsumerRecord, key: &str) -> Option<&'a str> {
     str::from_utf8(letter.headers.iter().rfind(|it| it.key == key)?.value.as_deref()?).ok()
 }
 
-/// None if the letter is not of this group.
+/// Reads the origin from the headers. Returns `None` if they are invalid or name another group.
 fn origin(letter: &ConsumerRecord, group: &str) -> Option<Origin> {
     let text = |key| header(letter, key);
     let partition = text(PARTITION)?.parse().ok().filter(|index| *index >= 0)?;

@@ -1,7 +1,7 @@
-//! Keeps two runs of `--resend-dead-letters` apart, which would both resend every letter.
+//! Prevents concurrent runs of `--resend-dead-letters`, which would each resend every dead letter.
 //!
-//! A run joins a group with a protocol name of its own. The coordinator admits no member that has
-//! no protocol in common with the others, until they leave or their sessions expire.
+//! A run joins a group with a unique protocol name. The coordinator rejects a new member that
+//! shares no protocol with the current members, until those members leave or their sessions expire.
 
 use std::collections::BTreeMap;
 
@@ -29,7 +29,7 @@ impl GroupProtocol for Exclusive {
     }
 }
 
-/// The lock lasts until the member leaves.
+/// Acquires the lock, which is held until the returned member leaves its group.
 pub(super) async fn acquire(cluster: &Cluster, group: &str) -> Result<Member> {
     let name = format!("{group}.resend.lock");
     let properties =

@@ -1,7 +1,8 @@
 //! The selection and deletion of an application's internal topics.
 //!
-//! As in Kafka, their names have `ID-` and a suffix that Kafka Streams generates. Unlike in Kafka,
-//! a reset of `shop` keeps the topics of `shop-eu`, unless `--internal-topics` names them.
+//! As in Kafka, an internal topic's name starts with the application id and a hyphen, and ends with
+//! a suffix that Kafka Streams generates. Unlike in Kafka, a reset of `shop` keeps the topics of
+//! `shop-eu`, unless `--internal-topics` names them.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,7 @@ use super::options::Options;
 use crate::support::outcome;
 
 /// Deletes the internal topics among `topics`, or the subset that `--internal-topics` names.
-/// `foreign` has the topics of applications with a similar id, each with that id.
+/// `foreign` maps each topic of an application with a similar id to that application's id.
 pub(super) async fn delete(
     admin: &Admin,
     options: &Options<'_>,

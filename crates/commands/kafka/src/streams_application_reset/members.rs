@@ -9,7 +9,7 @@ use terminal::output::Output;
 
 use super::options::Options;
 
-/// The retries of a removal that names a member that has left in the meantime.
+/// How often a removal is retried when one of its members has left in the meantime.
 const RETRY_COUNT_MAX: usize = 3;
 
 /// Fails if the group has members, unless `--force` is given.
@@ -44,7 +44,7 @@ pub(super) async fn ensure_inactive(
     }
 }
 
-/// The consumer group or streams group of the application; none if it does not exist.
+/// Describes the application's consumer group or streams group, if the group exists.
 async fn group(admin: &Admin, id: &str) -> Result<Option<ConsumerGroupDescription>> {
     let is_missing = |error: &client::Error| error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND);
     let mut described = admin.describe_consumer_groups(&[id]).await.remove(id);

@@ -1,9 +1,9 @@
 //! `klamm streams-application-reset` (`kafka-streams-application-reset`): resets the input offsets
 //! of a Kafka Streams application and deletes its internal topics.
 //!
-//! Nothing is changed while the group has members, unless `--force` removes them. Departures: a dry
-//! run does not remove members, which Kafka's tool does with `--force`; topics and partitions are
-//! sorted; failures have no stack trace; `--from-file` may list further partitions.
+//! The tool changes nothing while the group has members, unless `--force` removes them. Unlike in
+//! Kafka's tool, a dry run with `--force` removes no members, topics and partitions are sorted,
+//! failures have no stack trace, and `--from-file` may list additional partitions.
 
 mod internal_topics;
 mod members;
@@ -28,10 +28,10 @@ use crate::support::outcome;
 use options::Options;
 pub use options::TOOL;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -51,7 +51,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Resets the application. A missing input topic fails the command, but does not stop it.
+/// Resets the application. If an input topic is missing, the reset continues but exits with 1.
 async fn reset(options: &Options<'_>, out: &mut dyn Output) -> Result<ExitCode> {
     let mut target = Target::of_tool(options.values, options.config_file, [])?;
     target.default_to("localhost:9092");

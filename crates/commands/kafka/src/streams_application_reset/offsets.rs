@@ -1,5 +1,5 @@
-//! The new offsets of input topics and intermediate topics. They are committed together, after all
-//! of them are known.
+//! Resets the offsets of input topics and intermediate topics. All new offsets are computed first,
+//! and then committed together.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +70,7 @@ pub(super) async fn reset(
     Ok(out.heading("Done.")?)
 }
 
-/// Prints the named topics, and those that do not exist.
+/// Prints the topics that the options name, and reports which of them do not exist.
 fn announce(options: &Options<'_>, topics: &BTreeSet<&str>, out: &mut dyn Output) -> Result<()> {
     let (inputs, intermediates) = (&options.input_topics, &options.intermediate_topics);
     if !intermediates.is_empty() {
@@ -157,7 +157,7 @@ async fn positions(
     Ok(offsets)
 }
 
-/// The offsets in a CSV file, which must have all the partitions.
+/// Reads the offsets from a CSV file, which must list all of `partitions`.
 fn planned(path: &str, group: &str, partitions: &BTreeSet<TopicPartition>) -> Result<Offsets> {
     let plan = read_plan(&text_file::read(path)?, Some(group))?.remove(group).unwrap_or_default();
     let offsets = partitions.iter().map(|partition| {
@@ -167,14 +167,14 @@ fn planned(path: &str, group: &str, partitions: &BTreeSet<TopicPartition>) -> Re
     offsets.collect()
 }
 
-/// The offset of the first record with this timestamp or a later timestamp, else the end offset.
+/// Returns each partition's first offset at or after the timestamp, or otherwise its end offset.
 async fn since(
     groups: &ClusterGroups,
     partitions: &BTreeSet<TopicPartition>,
     timestamp_ms: i64,
     out: &mut dyn Output,
 ) -> Result<Offsets> {
-    // Listed first, so that a record that is written between the requests is not skipped.
+    // List the end offsets first, so that a record written between the requests is not skipped.
     let mut offsets = ends(groups, partitions).await?;
     let listed = groups.offsets(partitions, OffsetSpec::Timestamp(timestamp_ms)).await?;
     for (TopicPartition { topic, partition: id }, offset) in listed {
@@ -191,8 +191,8 @@ async fn since(
     Ok(offsets)
 }
 
-/// Limits offsets to the range of each partition. Like Kafka's tool, it also reports an offset
-/// that equals a bound.
+/// Clamps each offset to the range of its partition. As in Kafka's tool, an offset that equals a
+/// bound is reported too.
 async fn within_range(
     groups: &ClusterGroups,
     mut offsets: Offsets,

@@ -66,7 +66,6 @@ const SCENARIOS: [&str; 7] = [
     "shift-by",
 ];
 
-/// The arguments of a call.
 #[derive(Debug)]
 pub(super) struct Options<'a> {
     pub(super) application_id: &'a str,
@@ -103,7 +102,7 @@ impl<'a> Options<'a> {
         }
         values.exclude("config-file", &["command-config"])?;
         let internal_topics = list(parsed, "internal-topics");
-        // An empty list would select all internal topics.
+        // An empty list is rejected, because it would select all internal topics.
         if values.has("internal-topics") && internal_topics.is_empty() {
             return Err("option internal-topics requires an argument".to_owned());
         }
@@ -136,7 +135,7 @@ fn scenario(parsed: &Parsed) -> Result<Scenario<'_>, String> {
     } else if let Some(text) = values.last("to-datetime") {
         Scenario::TimestampMs(moment_ms(text).map_err(|error| error.to_string())?.max(0))
     } else if let Some(text) = values.last("by-duration") {
-        // ListOffsets gives negative timestamps other meanings.
+        // ListOffsets gives negative timestamps special meanings, so the timestamp is at least 0.
         Scenario::TimestampMs(ago_ms(text).map_err(|error| error.to_string())?.max(0))
     } else if let Some(path) = values.last("from-file") {
         Scenario::File(path)

@@ -1,7 +1,7 @@
 //! `--delete`, `--delete-offsets` and `--reset-offsets`.
 //!
-//! Invariant: a topic is deleted only if the group's topology has it as an internal topic, no
-//! source reads it, and it has the name of an internal topic of this application. Kafka's tool
+//! Invariant: a topic is deleted only if the group's topology lists it as an internal topic but not
+//! as a source topic, and its name is that of an internal topic of this application. Kafka's tool
 //! deletes any topic that `--delete-internal-topic` names.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -29,7 +29,7 @@ pub(super) async fn delete_groups(
     values: &Values,
     out: &mut dyn Output,
 ) -> Result<()> {
-    // The topology ends with the group.
+    // Deleting a group also deletes its topology, so the internal topics are read first.
     let mut topics = BTreeMap::new();
     if values.has(DELETE_ALL_INTERNAL) {
         for (id, described) in admin.describe_streams_topologies(&ids).await {
@@ -95,7 +95,6 @@ pub(super) async fn reset_offsets(
     consumer_groups::print_plan(&plan, values, out)
 }
 
-/// The partitions whose offsets are to be reset.
 async fn partitions(
     (admin, groups): (&Admin, &ClusterGroups),
     described: &StreamsGroupDescription,
@@ -125,14 +124,15 @@ async fn committed_sources(
 
 fn topics_to_delete(described: &StreamsGroupDescription, values: &Values) -> Result<Vec<String>> {
     let mut topics = internal_topics(described);
-    if let Some(name) = values.all(DELETE_INTERNAL).find(|name| topics.iter().all(|it| it != name))
+    if let Some(name) =
+        values.all(DELETE_INTERNAL).find(|name| topics.iter().all(|topic| topic != name))
     {
         let id = &described.group.group_id;
         let message = format!("Topic '{name}' is not an internal topic of the group '{id}'.");
         return Err(Exception::illegal_argument(message).into());
     }
     topics.retain(|topic| {
-        values.has(DELETE_ALL_INTERNAL) || values.all(DELETE_INTERNAL).any(|it| it == topic)
+        values.has(DELETE_ALL_INTERNAL) || values.all(DELETE_INTERNAL).any(|name| name == topic)
     });
     Ok(topics)
 }
@@ -150,7 +150,7 @@ fn is_source(described: &StreamsGroupDescription, topic: &str) -> bool {
     described.topology.subtopologies.values().any(|it| it.source_topics.contains(topic))
 }
 
-/// A topic that does not exist counts as deleted.
+/// Deletes topics. A topic that does not exist counts as deleted.
 async fn delete_topics(admin: &Admin, topics: &[String]) -> Result<()> {
     let mut errors = admin.delete_topics(topics).await.into_values().filter_map(Result::err);
     let error = errors.find(|it| it.code() != Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));

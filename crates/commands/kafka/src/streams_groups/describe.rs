@@ -1,7 +1,7 @@
-//! `--describe`.
+//! `--describe`: prints the lag, members, state or topology of streams groups.
 //!
-//! Departs from Kafka's tool, which prints nothing for a group without members: the lag is that of
-//! all partitions of the input topics.
+//! The lag covers all partitions of the input topics, even if the group has no members. Kafka's
+//! tool prints nothing for such a group.
 
 use std::collections::BTreeSet;
 use std::process::ExitCode;
@@ -161,7 +161,7 @@ const fn by_role(tasks: &Tasks) -> [(&'static str, &BTreeSet<Task>); 3] {
     [("active", &tasks.active), ("standby", &tasks.standby), ("warmup", &tasks.warmup)]
 }
 
-/// As in `ACTIVE: 0:[0,1]; 1:[0]; STANDBY: 1:[1]; `.
+/// Formats tasks as in `ACTIVE: 0:[0,1]; 1:[0]; STANDBY: 1:[1]; `.
 fn tasks_text(tasks: &Tasks, prefix: &str) -> String {
     let roles = by_role(tasks).into_iter().filter(|(_, tasks)| !tasks.is_empty());
     let roles = roles.map(|(role, tasks)| {

@@ -1,7 +1,7 @@
 //! `klamm streams-groups` (`kafka-streams-groups`): lists, describes and deletes streams groups
 //! (KIP-1071), and resets or deletes their offsets.
 //!
-//! As in Kafka's tool, a failed request exits with 1, and a refusal for one group does not.
+//! As in Kafka's tool, a failed request exits with 1, but an error for a single group does not.
 
 mod change;
 mod describe;
@@ -27,10 +27,10 @@ use crate::typed_groups::{self, STREAMS_GROUPS};
 pub use describe::offsets_table;
 pub use options::TOOL;
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are invalid. Later failures are printed, as by Kafka's tool.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -69,7 +69,7 @@ async fn described(admin: &Admin, ids: &[String]) -> Result<Vec<StreamsGroupDesc
     Ok(outcomes.collect::<client::Result<_>>().map_err(class_failure)?)
 }
 
-/// The partitions of those of the topics that exist.
+/// Returns the partitions of `topics`, skipping topics that do not exist.
 async fn existing_partitions(
     admin: &Admin,
     topics: impl Iterator<Item = &str>,

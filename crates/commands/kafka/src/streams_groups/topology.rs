@@ -7,14 +7,14 @@ use client::group::streams::{NodeKind, Topology, TopologyNode};
 use terminal::json_line::Object;
 use terminal::output::Output;
 
-/// The id of a sub-topology, whether it is that of a global store, and its nodes.
+/// The id of a sub-topology, whether the sub-topology belongs to a global store, and its nodes.
 type Part<'a> = (String, bool, &'a [TopologyNode]);
 
 pub(super) fn print(group: &str, topology: &Topology, out: &mut dyn Output) -> io::Result<()> {
     let subtopologies = topology.subtopologies.iter();
     let mut parts: Vec<Part<'_>> =
         subtopologies.map(|(id, it)| (id.clone(), false, &*it.nodes)).collect();
-    // Numbers in their order: 9 before 10.
+    // The ids are sorted as text, so a stable sort by length puts 9 before 10.
     parts.sort_by_key(|(id, ..)| id.len());
     for nodes in &topology.global_stores {
         parts.push((parts.len().to_string(), true, nodes));

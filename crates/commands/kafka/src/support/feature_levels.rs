@@ -1,7 +1,8 @@
-//! `klamm storage version-mapping` and `feature-dependencies`: the table of features, printed.
+//! Prints the table of features for the subcommands `version-mapping` and `feature-dependencies` of
+//! `klamm storage` and `klamm features`.
 //!
-//! Apache Kafka also lists 4.5-IV0 here, which it calls unstable; the table of `metadata` has only
-//! what is stable.
+//! Kafka also lists the unstable version 4.5-IV0, but the `metadata` crate has only stable
+//! versions.
 
 use std::io;
 
@@ -23,7 +24,7 @@ const IN_ORDER: &[&str] = &[
     STREAMS_VERSION,
 ];
 
-/// Prints the levels of a release.
+/// Prints the default feature levels of a release.
 pub fn print_defaults(release: Option<&str>, out: &mut dyn Output) -> Result<()> {
     let release = release.unwrap_or(MetadataVersion::OF_NEW_CLUSTERS.name());
     let version = metadata::features::release(release)?;
@@ -64,7 +65,6 @@ pub fn print_dependencies<'a>(
     Ok(())
 }
 
-/// The dependencies of a level of a feature.
 #[derive(Debug)]
 pub(crate) struct Dependencies<'a> {
     feature: &'a str,
@@ -73,10 +73,10 @@ pub(crate) struct Dependencies<'a> {
 }
 
 impl<'a> Dependencies<'a> {
-    /// Looks up a level; none if the feature does not have it.
+    /// Looks up a level. Returns `None` if the feature has no such level.
     ///
     /// # Errors
-    /// When the feature or the metadata version is unknown.
+    /// Fails if the feature or the metadata version is unknown.
     pub(crate) fn of(feature: &'a str, level: i16) -> Result<Option<Self>> {
         let needed = if feature == METADATA_VERSION {
             MetadataVersion::from_level(level)
@@ -93,10 +93,8 @@ impl<'a> Dependencies<'a> {
         Ok(Some(Self { feature, level, needed }))
     }
 
-    /// Prints them.
-    ///
     /// # Errors
-    /// When they cannot be written.
+    /// Fails if the output cannot be written.
     pub(crate) fn print(&self, out: &mut dyn Output) -> io::Result<()> {
         out.rows([self.object()], || self.text())
     }

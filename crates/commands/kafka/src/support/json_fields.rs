@@ -6,18 +6,17 @@ use net::clock;
 use serde_json::Value;
 use terminal::json_line::Object;
 
-/// Adds these fields to an object.
 pub(crate) trait JsonFields {
-    /// Begins an event with the present time, as Kafka's verifiable clients print them.
+    /// Starts an event object with the current time, in the format of Kafka's verifiable clients.
     fn event(name: &str) -> Self;
 
     /// Begins an object with the topic and the index of a partition.
     fn of_partition(partition: &TopicPartition) -> Self;
 
-    /// Adds the result of an operation: an exception, or none for success.
+    /// Adds the result of an operation: an exception, or `None` for success.
     fn with_outcome(self, exception: Option<&Exception>) -> Self;
 
-    /// Adds a message without an exception.
+    /// Adds an error message for a failure that has no exception class.
     fn with_error(self, message: &str) -> Self;
 }
 

@@ -1,8 +1,6 @@
-//! JSON files that Kafka's tools take, with the messages of those tools for missing fields and
-//! wrong types. An error also knows its line and field, which [`report_place`] prints beside
+//! Reads the JSON input files of Kafka's tools, with those tools' messages for missing fields and
+//! wrong types. An error also carries its line and field, which [`report_place`] prints after
 //! Kafka's message.
-//!
-//! Not the job of this module: what the fields mean.
 
 mod place;
 
@@ -17,7 +15,6 @@ use terminal::{Style, complain, text_file};
 
 use place::{Step, field_name, line_of};
 
-/// A parsed file.
 #[derive(Debug)]
 pub struct Document<'a> {
     text: &'a str,
@@ -32,7 +29,7 @@ pub struct Field<'a> {
     path: Vec<Step>,
 }
 
-/// An error about one value; it displays only its message.
+/// An error about one value. `Display` shows the message without the place.
 #[derive(Debug)]
 struct FieldError {
     message: String,
@@ -42,8 +39,8 @@ struct FieldError {
 /// Reads the text of a file.
 ///
 /// # Errors
-/// When it cannot be read. As in Kafka's tools, the message does not say why, unless the reason is
-/// its encoding.
+/// Fails if the file cannot be read. As in Kafka's tools, the message omits the cause, unless the
+/// cause is the file's encoding.
 pub fn text(path: &str) -> Result<String> {
     text_file::read(path).map_err(|error| {
         let refusal = format!("Unable to read file {path}");
@@ -54,16 +51,16 @@ pub fn text(path: &str) -> Result<String> {
     })
 }
 
-/// Reads JSON; `refusal` is the message of the tool for a text that is not JSON.
+/// Parses the text of a JSON file.
 ///
 /// # Errors
-/// When it is not JSON: the refusal, with the reason and its place.
+/// Fails if the text is not JSON. The message is `refusal`, followed by the cause and its position.
 pub fn parse<'a>(text: &'a str, refusal: &str) -> Result<Document<'a>> {
     let value = serde_json::from_str(text).map_err(|error| anyhow!("{refusal}: {error}"))?;
     Ok(Document { text, value })
 }
 
-/// Prints the line and field of an error to standard error, if it is about a value in a file.
+/// If the error is about a value in a file, prints the value's line and field to standard error.
 pub(crate) fn report_place(error: &anyhow::Error) {
     if let Some(FieldError { place, .. }) = error.downcast_ref() {
         complain(&format!("The error is at {place}."), "", Style::Failure);
@@ -74,7 +71,9 @@ pub(crate) fn report_place(error: &anyhow::Error) {
 pub(crate) fn report_entry(text: &str, partition: &TopicPartition) {
     let Ok(document) = parse(text, "") else { return };
     let entries = document.root().and_then(|root| root.objects("partitions")).unwrap_or_default();
-    if let Some(entry) = entries.iter().find(|it| it.partition().is_ok_and(|it| it == *partition)) {
+    if let Some(entry) =
+        entries.iter().find(|entry| entry.partition().is_ok_and(|named| named == *partition))
+    {
         report_place(&entry.error(""));
     }
 }
@@ -82,7 +81,8 @@ pub(crate) fn report_entry(text: &str, partition: &TopicPartition) {
 /// Checks that no two entries name the same partition.
 ///
 /// # Errors
-/// At the first repetition, with `message` for the sorted names of all repeated partitions.
+/// The error points to the first duplicate. `message` builds its text from the sorted names of all
+/// duplicate partitions.
 pub(crate) fn check_unique_partitions(
     entries: &[Field<'_>],
     message: fn(&[String]) -> String,
@@ -98,18 +98,16 @@ pub(crate) fn check_unique_partitions(
 }
 
 impl Document<'_> {
-    /// The root object.
-    ///
     /// # Errors
-    /// When the root is not an object.
+    /// Fails if the root is not an object.
     pub(crate) fn root(&self) -> Result<Field<'_>> {
         Field { text: self.text, value: &self.value, path: Vec::new() }.object()
     }
 
-    /// The root object, whose `version` must be 1 or absent.
+    /// Returns the root object, whose `version` must be 1 or absent.
     ///
     /// # Errors
-    /// When the root is not an object, or has another version.
+    /// Fails if the root is not an object, or has another version.
     pub(crate) fn root_of_version_1(&self) -> Result<Field<'_>> {
         let root = self.root()?;
         if let Some(field) = root.get("version") {
@@ -129,24 +127,24 @@ impl<'a> Field<'a> {
     }
 
     /// # Errors
-    /// When this object has no such field.
+    /// Fails if this object has no such field.
     pub fn field(&self, name: &'static str) -> Result<Self> {
         self.get(name).ok_or_else(|| self.error(format!("No such field exists: `{name}`")))
     }
 
-    /// The objects in the array of this name; empty if there is no such field.
+    /// Returns the objects in the array `name`, or no objects if the field is missing.
     ///
     /// # Errors
-    /// When it holds something else.
+    /// Fails if the field is not an array of objects.
     pub fn objects(&self, name: &'static str) -> Result<Vec<Self>> {
         let elements = self.get(name).map_or(Ok(Vec::new()), |array| array.elements())?;
         elements.into_iter().map(Self::object).collect()
     }
 
-    /// As [`Self::objects`], for the array that is the only content of a file besides `version`.
+    /// Like [`Self::objects`], for the array that is the only content of a file besides `version`.
     ///
     /// # Errors
-    /// Also when the array is missing and another field is there: its name is likely misspelled.
+    /// Also fails if the array is missing and another field is present, which suggests a typo.
     pub(crate) fn content(&self, name: &'static str) -> Result<Vec<Self>> {
         let mut keys = self.value.as_object().into_iter().flat_map(|object| object.keys());
         if self.get(name).is_none()
@@ -158,16 +156,16 @@ impl<'a> Field<'a> {
         self.objects(name)
     }
 
-    /// The partition that the fields `topic` and `partition` name.
+    /// Returns the partition that the fields `topic` and `partition` name.
     ///
     /// # Errors
-    /// When one of them is missing or has another type.
+    /// Fails if either field is missing or has the wrong type.
     pub fn partition(&self) -> Result<TopicPartition> {
         Ok(TopicPartition::new(self.field("topic")?.string()?, self.field("partition")?.integer()?))
     }
 
     /// # Errors
-    /// When the value is not an array.
+    /// Fails if the value is not an array.
     pub(crate) fn elements(&self) -> Result<Vec<Self>> {
         let elements = self.value.as_array().ok_or_else(|| self.mismatch("JSON array"))?;
         let elements = elements.iter().enumerate();
@@ -175,20 +173,20 @@ impl<'a> Field<'a> {
     }
 
     /// # Errors
-    /// When the value is not a string.
+    /// Fails if the value is not a string.
     pub fn string(&self) -> Result<&'a str> {
         self.value.as_str().ok_or_else(|| self.mismatch("`String` value"))
     }
 
     /// # Errors
-    /// When the value is not an integer of 32 bits.
+    /// Fails if the value is not a 32-bit integer.
     pub fn integer(&self) -> Result<i32> {
         let number = self.value.as_i64().and_then(|number| i32::try_from(number).ok());
         number.ok_or_else(|| self.mismatch("`Integer` value"))
     }
 
     /// # Errors
-    /// When the value is not an integer of 64 bits.
+    /// Fails if the value is not a 64-bit integer.
     pub fn long(&self) -> Result<i64> {
         self.value.as_i64().ok_or_else(|| self.mismatch("`Long` value"))
     }
@@ -234,7 +232,6 @@ impl fmt::Display for FieldError {
 
 impl std::error::Error for FieldError {}
 
-/// The line and field of an error.
 #[cfg(test)]
 pub(crate) fn place_of(error: &anyhow::Error) -> &str {
     &error.downcast_ref::<FieldError>().expect("the error is about a value").place

@@ -7,10 +7,10 @@ use terminal::json_line::Object;
 use terminal::measures::decimal;
 use terminal::output::Output;
 
-/// Prints the metrics of a client in the order of their names.
+/// Prints the metrics of a client, sorted by name.
 ///
 /// # Errors
-/// When they cannot be written.
+/// Fails if the output cannot be written.
 pub fn print(metrics: &[Metric], client_id: &str, out: &mut dyn Output) -> io::Result<()> {
     let metrics = metrics.iter().map(|metric| (full_name(metric, client_id), metric.value));
     let mut metrics: Vec<_> = metrics.collect();
@@ -29,7 +29,7 @@ fn full_name(metric: &Metric, client_id: &str) -> String {
     format!("{group}:{name}:{{client-id={client_id}{topic}}}")
 }
 
-/// A line for each metric, below an empty line.
+/// Formats the metrics as an empty line, a header, and a line for each metric.
 fn table(metrics: &[(String, f64)]) -> String {
     let width = metrics.iter().map(|(name, _)| name.len()).max().unwrap_or(0);
     let mut text = format!("\n{:width$}   Value\n", "Metric Name");

@@ -1,7 +1,7 @@
-//! How a tool reports a failure, in Kafka's words or as JSON.
+//! Reports the failure of a tool, with Kafka's messages or as JSON.
 //!
-//! In JSON, `error` has the message, and `exception` the class that Kafka's clients throw
-//! for it. Both are null on success, and the class where Kafka has none.
+//! In JSON, `error` has the message, and `exception` has the class that Kafka's clients throw. Both
+//! fields are null on success, and `exception` is also null if Kafka has no such exception.
 
 use std::io;
 use std::process::ExitCode;
@@ -16,7 +16,7 @@ use terminal::output::{Cell, Column, Output};
 use crate::support::json_fields::JsonFields;
 use crate::support::json_file;
 
-/// The failure of a command.
+/// Returns the failure of a command as JSON.
 pub fn failure(error: &anyhow::Error) -> Object {
     match find_exception(error) {
         Some(exception) => Object::new().with_outcome(Some(&exception)),
@@ -28,7 +28,7 @@ pub fn failure(error: &anyhow::Error) -> Object {
 pub(crate) const OUTCOME_COLUMNS: [Column; 2] =
     [Column::json_only("error"), Column::json_only("exception")];
 
-/// The result of an operation: an exception, or none for success.
+/// Returns the cells for the result of an operation: an exception, or `None` for success.
 pub(crate) fn outcome_cells(exception: Option<&Exception>) -> [Cell; 2] {
     [
         Cell::of(exception.map(|it| it.message.as_str())),
@@ -36,20 +36,19 @@ pub(crate) fn outcome_cells(exception: Option<&Exception>) -> [Cell; 2] {
     ]
 }
 
-/// Reports the outcome of a tool that prints failures to standard error, in the words of `tell`.
-/// Errors of input and output are returned: they are reported where all commands end.
+/// Prints a tool's failure to standard error, formatted by `describe`, and returns the exit code.
 ///
 /// # Errors
-/// When something could not be read or written.
+/// Returns an I/O error without printing it, because the program reports those for all commands.
 pub(crate) fn report_outcome(
     outcome: Result<()>,
-    tell: impl FnOnce(&anyhow::Error) -> String,
+    describe: impl FnOnce(&anyhow::Error) -> String,
 ) -> Result<ExitCode> {
     match outcome {
         Ok(()) => Ok(ExitCode::SUCCESS),
         Err(error) if error.is::<io::Error>() => Err(error),
         Err(error) => {
-            let text = tell(&error);
+            let text = describe(&error);
             terminal::complain(&text, &text, Style::Failure);
             json_file::report_place(&error);
             Ok(ExitCode::FAILURE)
@@ -57,11 +56,11 @@ pub(crate) fn report_outcome(
     }
 }
 
-/// Reports the outcome of a tool that prints failures to standard output and logs them: `command`
-/// is the tool's name there. Errors of input and output are returned.
+/// Prints a tool's failure to standard output, also logs the failure, and returns the exit code.
+/// `command` is the tool's name in the message.
 ///
 /// # Errors
-/// When something could not be read or written.
+/// Returns an I/O error without printing it.
 pub fn print_outcome(outcome: Result<()>, command: &str, out: &mut dyn Output) -> Result<ExitCode> {
     match outcome {
         Ok(()) => Ok(ExitCode::SUCCESS),
@@ -86,7 +85,7 @@ fn log(message: &str) {
     terminal::complain(&format!("ERROR {message}"), "ERROR", Style::Failure);
 }
 
-/// The exception as Kafka's tools log it: `class: message`.
+/// Formats an error as Kafka's tools log an exception: `class: message`.
 pub(crate) fn exception_of(error: &anyhow::Error) -> String {
     match find_exception(error) {
         Some(exception) => exception.with_class(),
@@ -94,7 +93,8 @@ pub(crate) fn exception_of(error: &anyhow::Error) -> String {
     }
 }
 
-/// The exception, without its class if that is one for wrong arguments.
+/// Formats an error with its exception class, unless the class is outside Kafka's `errors` package,
+/// as the classes for invalid arguments are.
 pub(crate) fn message_of(error: &anyhow::Error) -> String {
     match find_exception(error) {
         Some(exception) if exception.class.contains('.') => exception.message,

@@ -1,4 +1,4 @@
-//! The producer as the tools create it, and its failures as Kafka's tools print them.
+//! Creates the producers of the tools, and converts their failures to Kafka's exceptions.
 
 use anyhow::Result;
 use client::exception::Exception;
@@ -7,11 +7,11 @@ use client::{Cluster, ErrorKind, Properties, PropertyError};
 use target::{Target, cluster};
 use tokio::time::Instant;
 
-/// Waits for a broker for as long as a record may wait (`max.block.ms`).
+/// Connects to the cluster, and waits for a broker for up to `max.block.ms`.
 ///
 /// # Errors
-/// When a property is invalid or a broker rejects the connection. After the timeout, the error is
-/// the [`Exception`] of a record for `topic`.
+/// Fails if a property is invalid or a broker rejects the connection. After the timeout, the error
+/// is the [`Exception`] with which a record for `topic` would fail.
 pub async fn connect(target: &Target, topic: &str) -> Result<Cluster> {
     let block_max = producer::block_max(&target.properties)?;
     let deadline = Some(Instant::now() + block_max);
@@ -22,20 +22,20 @@ pub async fn connect(target: &Target, topic: &str) -> Result<Cluster> {
     })
 }
 
-/// A producer that logs its warnings.
+/// Creates a producer that logs its warnings.
 ///
 /// # Errors
-/// When a property is invalid.
+/// Fails if a property is invalid.
 pub fn producer(cluster: &Cluster, properties: &Properties) -> Result<Producer> {
     let producer = Producer::new(cluster, properties)?;
     producer.on_warning(|warning| terminal::warn(format_args!("{warning}")));
     Ok(producer)
 }
 
-/// The same for a tool that begins no transactions.
+/// Creates a producer for a tool that does not use transactions.
 ///
 /// # Errors
-/// Also when there is a transactional id.
+/// Fails if a property is invalid, or if `transactional.id` is set.
 pub fn non_transactional(cluster: &Cluster, properties: &Properties) -> Result<Producer> {
     let name = "transactional.id";
     if properties.get(name).is_some() {
@@ -45,10 +45,11 @@ pub fn non_transactional(cluster: &Cluster, properties: &Properties) -> Result<P
     producer(cluster, properties)
 }
 
-/// The exception for a record without a partition that the producer has not queued.
+/// Returns the exception for a record that the producer could not queue. The record must not name a
+/// partition.
 pub(crate) fn rejection(error: &client::Error, cluster: &Cluster, topic: &str) -> Exception {
     let exception = Exception::from(error);
-    // Once its topic is known, a record waits only for the buffer.
+    // Once the topic's metadata is known, a timeout can only come from a full buffer.
     if error.kind() == ErrorKind::Timeout && cluster.metadata().topic(topic).is_some() {
         let class = "org.apache.kafka.clients.producer.BufferExhaustedException";
         return Exception { class, ..exception };

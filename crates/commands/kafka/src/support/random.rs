@@ -9,7 +9,7 @@ use protocol::Uuid;
 pub struct Random;
 
 impl Random {
-    /// An id that does not begin with a dash, which a tool would take for an option.
+    /// Returns an id that does not start with a dash, because a tool would take that for an option.
     pub fn uuid() -> Uuid {
         let number = (u128::from(Self::number() >> 1) << 64) | u128::from(Self::number());
         Uuid::from_random_bytes(number.to_be_bytes())

@@ -1,4 +1,4 @@
-//! The options with which `consumer-groups` and `streams-application-reset` choose new offsets.
+//! The options with which the group tools and `streams-application-reset` choose new offsets.
 
 use terminal::arguments::OptionSpec;
 

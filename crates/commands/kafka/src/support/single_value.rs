@@ -1,4 +1,4 @@
-//! Options that may be given once, with the exceptions that jopt-simple throws for them.
+//! Reads options that may be given only once, with the exceptions of Kafka's parser, jopt-simple.
 
 use std::str::FromStr;
 
@@ -8,16 +8,16 @@ use terminal::arguments::jopt::Parsed;
 
 /// Arguments whose values are checked when they are read.
 pub trait SingleValue {
-    /// The value of an option that may be given once.
+    /// Returns the value of an option that may be given only once.
     ///
     /// # Errors
-    /// When it was given several times.
+    /// Fails if the option is repeated.
     fn single(&self, long: &str) -> Result<Option<&str>, Exception>;
 
-    /// The number that an option was given, which may be given once.
+    /// Returns the integer value of an option that may be given only once.
     ///
     /// # Errors
-    /// When it was given several times, or is no number of 32 bits.
+    /// Fails if the option is repeated, or its value is not a 32-bit integer.
     fn integer(&self, long: &str) -> Result<Option<i32>, Exception> {
         self.number(long)
     }
@@ -28,10 +28,10 @@ pub trait SingleValue {
         self.single(long)?.map(parse).transpose()
     }
 
-    /// The cluster of `--bootstrap-server` and `--command-config`, which may be given once.
+    /// Returns the cluster that `--bootstrap-server` and `--command-config` select.
     ///
     /// # Errors
-    /// When one was given several times, or as [`Target::of_options`].
+    /// Fails if either option is repeated, and in the same cases as [`Target::of_options`].
     fn target(&self) -> anyhow::Result<Target>;
 }
 

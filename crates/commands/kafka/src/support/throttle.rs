@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-/// Shorter pauses are added up.
+/// The shortest sleep. Shorter delays accumulate until they reach this duration.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 
-/// The rate, and the pause that is due.
+/// A rate limit, with the delay that has accumulated since the last sleep.
 #[derive(Debug)]
 pub(crate) struct Throttle {
-    /// Below 0 there is no limit; at 0 nothing passes.
+    /// A negative rate means no limit. A rate of 0 blocks forever after the first iteration.
     per_second: f64,
     start_ms: i64,
     due: Duration,
@@ -21,7 +21,7 @@ impl Throttle {
         Self { per_second, start_ms, due: Duration::ZERO }
     }
 
-    /// Lets number `index` pass, at `now_ms` or later.
+    /// Delays iteration number `index` if the loop is ahead of the rate at `now_ms`.
     pub(crate) async fn pass(&mut self, index: u64, now_ms: i64) {
         if !self.is_too_fast(index, now_ms) {
             return;
@@ -54,7 +54,7 @@ mod tests {
         assert!(!Throttle::new(-1.0, 0).is_too_fast(1_000_000, 1));
     }
 
-    /// Kafka's tool lets all of the first millisecond pass, which a quick client makes hundreds.
+    /// Kafka's tool has no limit in the first millisecond, which lets hundreds of records pass.
     #[test]
     fn the_first_millisecond_is_no_exception() {
         let throttle = Throttle::new(100.0, 1000);

@@ -1,22 +1,20 @@
-//! Patterns for names of topics: a regular expression for the whole name, or several, separated by
-//! commas.
+//! Topic patterns: one or more comma-separated regular expressions that match a whole topic name.
 
 use client::exception::Exception;
 use java::FastestPattern;
 use metadata::topic_names;
 use protocol::topic::TopicName;
 
-/// A pattern for names of topics.
 #[derive(Debug)]
 pub struct TopicPattern {
     whole_name: FastestPattern,
 }
 
 impl TopicPattern {
-    /// Reads a pattern; quotes around it and spaces in it do not count, a comma means "or".
+    /// Parses a pattern. Spaces and surrounding quotes are ignored, and a comma means "or".
     ///
     /// # Errors
-    /// When it is no regular expression.
+    /// Fails if the pattern is not a valid regular expression.
     pub fn parse(text: &str) -> Result<Self, Exception> {
         let text = normalize(text);
         let whole_name = FastestPattern::new(&text).map_err(|_| Exception {
@@ -30,7 +28,7 @@ impl TopicPattern {
     /// topic name matches only that topic. In Kafka, `orders.v1` also matches `orders-v1`.
     pub(crate) fn parse_for_change(text: &str) -> Result<Self, Exception> {
         let (text, mut depth) = (normalize(text), 0);
-        // Inside a group, a bar does not separate whole names.
+        // Inside parentheses, a `|` does not separate whole names.
         let is_separator = |character| {
             depth += i32::from(character == '(') - i32::from(character == ')');
             character == '|' && depth <= 0
@@ -48,7 +46,7 @@ impl TopicPattern {
     }
 }
 
-/// Whether a pattern matches the whole name. Warns of a topic for which that cannot be decided.
+/// Returns whether a pattern matches the whole name. If matching fails, warns and returns false.
 pub fn matches(pattern: &FastestPattern, topic: &str) -> bool {
     pattern.try_matches(topic).unwrap_or_else(|error| {
         terminal::warn(format_args!("skipping topic {topic}: {error}"));

@@ -10,7 +10,6 @@ use terminal::arguments::jopt::Parsed;
 use super::assignment;
 use crate::support::single_value::SingleValue;
 
-/// The new number of partitions of topics.
 #[derive(Debug)]
 pub(super) struct Alteration {
     partition_count: i32,
@@ -18,10 +17,8 @@ pub(super) struct Alteration {
 }
 
 impl Alteration {
-    /// Reads it from the arguments.
-    ///
     /// # Errors
-    /// When a value is none that the option takes.
+    /// Fails if an option has an invalid value.
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Exception> {
         Ok(Self {
             partition_count: parsed.integer("partitions")?.unwrap_or_default(),
@@ -34,7 +31,7 @@ impl Alteration {
     /// Adds the partitions that `topics` do not have yet.
     ///
     /// # Errors
-    /// When the cluster refuses, in the order of the topics.
+    /// Fails if the cluster rejects a topic, with the error of the first such topic.
     pub(super) async fn execute(self, admin: &Admin, topics: Vec<String>) -> Result<()> {
         let increase = |topic| NewPartitions::increase_to(topic, self.partition_count);
         let mut additions = Vec::new();

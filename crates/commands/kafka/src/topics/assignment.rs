@@ -1,16 +1,15 @@
-//! The argument with the replicas of partitions: `1:2,2:3` is two partitions with two replicas
-//! each.
+//! Parses `--replica-assignment`. For example, `1:2,2:3` is two partitions with two replicas each.
 
 use std::collections::BTreeSet;
 
 use client::exception::Exception;
 use terminal::measures::join;
 
-/// The brokers of each partition, in the order of the partitions; none if the text is empty.
+/// Returns the brokers of each partition, in partition order. An empty text has no partitions.
 ///
 /// # Errors
-/// When a broker is no number, or twice in a partition, or a partition has more or fewer replicas
-/// than the first.
+/// Fails if a broker id is not a number or is repeated within a partition, or if the partitions
+/// have different numbers of replicas.
 pub(super) fn parse(text: &str) -> Result<Vec<Vec<i32>>, Exception> {
     let mut assignment: Vec<Vec<i32>> = Vec::new();
     let text = text.trim_end_matches(',');

@@ -18,7 +18,6 @@ const COLLISION_WARNING: &str = "WARNING: Due to limitations in metric names, to
                                  period ('.') or underscore ('_') could collide. To avoid issues \
                                  it is best to use either, but not both.";
 
-/// A topic to create.
 #[derive(Debug)]
 pub(super) struct Creation {
     name: String,
@@ -30,10 +29,8 @@ pub(super) struct Creation {
 }
 
 impl Creation {
-    /// Reads it from the arguments.
-    ///
     /// # Errors
-    /// When a value is none that the option takes.
+    /// Fails if an option has an invalid value.
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Exception> {
         Ok(Self {
             name: parsed.single("topic")?.unwrap_or_default().to_owned(),
@@ -47,10 +44,8 @@ impl Creation {
         })
     }
 
-    /// Creates the topic.
-    ///
     /// # Errors
-    /// When the numbers make no sense, or the cluster refuses.
+    /// Fails if the name or a count is invalid, or the cluster rejects the topic.
     pub(super) async fn execute(self, admin: &Admin, out: &mut dyn Write) -> Result<()> {
         if self.name.contains(['.', '_']) {
             writeln!(out, "{COLLISION_WARNING}")?;
@@ -93,7 +88,7 @@ impl Creation {
     }
 }
 
-/// Reads `name=value` pairs; spaces around the sign are ignored.
+/// Parses and validates `name=value` pairs. Spaces around the equals sign are ignored.
 fn configs<'a>(
     pairs: impl Iterator<Item = &'a str>,
 ) -> Result<BTreeMap<String, String>, Exception> {

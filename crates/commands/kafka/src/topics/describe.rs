@@ -1,4 +1,4 @@
-//! `--describe`: requests all that the description of topics needs.
+//! `--describe`: requests the partitions, configurations and reassignments of topics.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -32,12 +32,10 @@ pub struct DescribeArguments {
 type Reassignments = BTreeMap<TopicPartition, admin::Reassignment>;
 
 impl DescribeArguments {
-    /// Reads it from the arguments.
-    ///
     /// # Errors
-    /// When a value is none that the option takes.
+    /// Fails if an option has an invalid value.
     pub(super) fn of(parsed: &Parsed) -> Result<Self, Exception> {
-        // Only checked: the admin client chooses the size of its pages.
+        // The value is only validated, because the admin client chooses its own page size.
         parsed.integer("partition-size-limit-per-response")?;
         let topic_id = match parsed.single("topic-id")? {
             None => None,
@@ -59,10 +57,10 @@ impl DescribeArguments {
         })
     }
 
-    /// The names of the selected topics.
+    /// Returns the names of the selected topics.
     ///
     /// # Errors
-    /// When one was named that is not there.
+    /// Fails if a named topic does not exist, unless `--if-exists` is given.
     pub(super) fn topics(
         &self,
         selection: &Selection,
@@ -80,10 +78,10 @@ impl DescribeArguments {
         Ok(found)
     }
 
-    /// Describes these topics, in the order of their names.
+    /// Describes these topics, sorted by name.
     ///
     /// # Errors
-    /// When a topic is not there, or the cluster refuses.
+    /// Fails if a topic does not exist, or the cluster rejects a request.
     pub async fn execute(
         self,
         admin: &Admin,
@@ -108,8 +106,8 @@ impl DescribeArguments {
     }
 }
 
-/// The current reassignments; none if brokers do not support the request or deny it, or if they
-/// wait in vain for a controller.
+/// Lists the current reassignments. The list is empty if the brokers do not support or authorize
+/// the request, or if the request times out while there is no active controller.
 async fn reassignments(admin: &Admin, topics: &[TopicDescription]) -> Result<Reassignments> {
     let partitions = topics.iter().flat_map(|topic| {
         let indexes = topic.partitions.iter().map(|each| each.index);

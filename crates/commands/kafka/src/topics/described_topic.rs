@@ -1,6 +1,5 @@
-//! A topic and its partitions, and the part of them that a filter selects.
-//!
-//! Not the job of this module: finding out about them.
+//! A topic and its partitions, and the part of them that a filter selects. `describe` requests this
+//! data from the cluster.
 
 mod tables;
 #[cfg(test)]
@@ -12,7 +11,7 @@ use anyhow::{Context, Result};
 use client::admin::{ConfigEntry, ConfigSource, Reassignment};
 use protocol::Uuid;
 
-/// The filter of a description. Without a filter for partitions, topics are shown too.
+/// The filters of `--describe`. The topic's own line is shown only if no partition filter is set.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Filter {
     /// Partitions with replicas that are not in sync.
@@ -23,16 +22,15 @@ pub(super) struct Filter {
     pub(super) under_min_isr: bool,
     /// Partitions with as many replicas in sync as `min.insync.replicas`.
     pub(super) at_min_isr: bool,
-    /// No partitions, and only topics with a configuration that is not the default.
+    /// Shows only topics with a non-default configuration, without their partitions.
     pub(super) overridden_topics: bool,
 }
 
-/// A topic.
 #[derive(Debug, Clone)]
 pub(super) struct Topic {
     pub(super) name: String,
     pub(super) id: Uuid,
-    /// In the order of their indexes.
+    /// Sorted by partition index.
     pub(super) partitions: Vec<Partition>,
     /// In the order of the response.
     pub(super) configs: Vec<ConfigEntry>,
@@ -45,11 +43,10 @@ pub(super) struct Partition {
     pub(super) leader: Option<i32>,
     pub(super) replicas: Vec<i32>,
     pub(super) isr: Vec<i32>,
-    /// None if brokers do not send it (KIP-966).
+    /// `None` if the brokers do not send this field (KIP-966).
     pub(super) eligible_leader_replicas: Option<Vec<i32>>,
-    /// None if brokers do not send it (KIP-966).
+    /// `None` if the brokers do not send this field (KIP-966).
     pub(super) last_known_eligible: Option<Vec<i32>>,
-    /// The present reassignment.
     pub(super) reassignment: Option<Reassignment>,
 }
 
@@ -69,10 +66,10 @@ impl Filter {
 }
 
 impl Topic {
-    /// The part that a filter selects.
+    /// Returns the part of the topic that a filter selects.
     ///
     /// # Errors
-    /// When `min.insync.replicas` is needed and is not known.
+    /// Fails if the filter needs `min.insync.replicas` and that value is unknown.
     pub(super) fn through(
         &self,
         filter: Filter,
@@ -93,7 +90,7 @@ impl Topic {
         })
     }
 
-    /// The configurations that are set for the topic or for brokers.
+    /// Returns the configurations that are set for the topic or for the brokers, without defaults.
     fn set_configs(&self) -> impl Iterator<Item = &ConfigEntry> {
         self.configs.iter().filter(|config| config.source != ConfigSource::Default)
     }
@@ -134,7 +131,7 @@ impl Topic {
 }
 
 impl Partition {
-    /// The intended number of replicas. Those that a reassignment adds do not count before it ends.
+    /// Returns the intended number of replicas, without those that a running reassignment adds.
     fn replication_factor(&self) -> usize {
         match &self.reassignment {
             Some(change) if concerns(change, &self.replicas) => {

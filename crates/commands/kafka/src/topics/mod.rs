@@ -1,9 +1,9 @@
 //! `klamm topics` (`kafka-topics`): creates, lists, describes, changes and deletes topics.
 //!
-//! Departures from Kafka's tool: topics are described in the order of their names, where Kafka's
-//! tool has no fixed order; `--partition-size-limit-per-response` has no effect, because the admin
-//! client chooses the size of its pages; `--delete` and `--alter` take a legal topic name
-//! literally.
+//! Differences from Kafka's tool:
+//! - Topics are described in sorted order, whereas Kafka's tool has no fixed order.
+//! - `--partition-size-limit-per-response` is ignored, because the admin client sets the page size.
+//! - `--delete` and `--alter` take a legal topic name literally, not as a pattern.
 
 mod alter;
 mod assignment;
@@ -38,7 +38,6 @@ use create::Creation;
 pub use describe::DescribeArguments;
 pub use options::TOOL;
 
-/// The action of a call.
 #[derive(Debug)]
 enum Action {
     Create(Creation),
@@ -57,10 +56,10 @@ struct Selection {
     if_exists: bool,
 }
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = options::read(&call.program, &call.arguments)?;
     if parsed.values.has("version") {
@@ -98,7 +97,7 @@ fn execute(parsed: &Parsed, target: &Target, out: &mut dyn Output) -> Result<()>
         match action {
             Action::Create(creation) => creation.execute(&admin, out).await,
             Action::List => {
-                let rows = selection.meant(&known).map(to_object);
+                let rows = selection.selected(&known).map(to_object);
                 let names = || selection.topics(&known).join("\n") + "\n";
                 Ok(out.rows(rows, names)?)
             }
@@ -125,7 +124,7 @@ fn to_object(topic: &Topic) -> Object {
         .with("isInternal", topic.is_internal)
 }
 
-/// The id as text; none if brokers do not send it.
+/// Returns the id as text, or `None` if the brokers do not send topic ids.
 fn id_text(id: Uuid) -> Option<String> {
     (!id.is_zero()).then(|| id.to_string())
 }
@@ -143,7 +142,7 @@ impl Action {
         })
     }
 
-    /// The first request of Kafka's tool.
+    /// Returns the name of the first admin call that Kafka's tool makes for this action.
     const fn first_call(&self) -> &'static str {
         match self {
             Self::Create(_) => "createTopics",
@@ -167,7 +166,7 @@ impl Selection {
     }
 
     /// The selected topics, ordered by name.
-    fn meant<'a>(&self, known: &'a [Arc<Topic>]) -> impl Iterator<Item = &'a Topic> {
+    fn selected<'a>(&self, known: &'a [Arc<Topic>]) -> impl Iterator<Item = &'a Topic> {
         known.iter().map(Arc::as_ref).filter(move |topic| {
             let is_allowed =
                 |pattern: &TopicPattern| pattern.allows(&topic.name, self.exclude_internal);
@@ -176,14 +175,13 @@ impl Selection {
         })
     }
 
-    /// The names of the selected topics.
     fn topics(&self, known: &[Arc<Topic>]) -> Vec<String> {
-        let meant = self.meant(known);
-        meant.map(|topic| topic.name.to_string()).collect()
+        let selected = self.selected(known);
+        selected.map(|topic| topic.name.to_string()).collect()
     }
 
-    /// The names of the selected topics. It is an error if a topic was named that does not exist,
-    /// unless `--if-exists` was given.
+    /// Returns the names of the selected topics. Fails if `--topic` matches no topic, unless
+    /// `--if-exists` is given.
     fn existing(&self, known: &[Arc<Topic>]) -> Result<Vec<String>> {
         let topics = self.topics(known);
         match &self.topic {

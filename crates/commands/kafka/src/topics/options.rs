@@ -1,4 +1,4 @@
-//! The options of `klamm topics`, and the checks which of them exclude each other.
+//! The options of `klamm topics`, and their valid combinations.
 
 use terminal::arguments::jopt::{Parsed, Tool};
 use terminal::arguments::{OptionSpec, UsageError, Values, clash, missing_option};
@@ -101,15 +101,15 @@ const OPTIONS: &[OptionSpec] = &[
     OptionSpec::HELP,
 ];
 
-/// Reads and checks the arguments. With `--version` the others are ignored.
+/// Reads and checks the arguments. With `--version`, the combination is not checked.
 ///
 /// # Errors
-/// When they do not.
+/// Fails if an option is unknown, or the combination of options is invalid.
 pub(super) fn read(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
     TOOL.read_checked(program, arguments, |values| contradiction(values).map_or(Ok(()), Err))
 }
 
-/// The first error in the combination of options, in Kafka's words and order.
+/// Returns the first invalid combination of options, with Kafka's messages and order of checks.
 fn contradiction(values: &Values) -> Option<String> {
     let has = |long: &str| values.has(long);
     let given: Vec<_> = ACTIONS.into_iter().filter(|action| has(action)).collect();
@@ -161,7 +161,7 @@ fn contradiction(values: &Values) -> Option<String> {
     exclusive_pair(values)
 }
 
-/// The actions that take an option.
+/// Each option that is limited to certain actions, with those actions.
 const PLACES: &[(&str, &[&str])] = &[
     ("config", &["create"]),
     ("partitions", &["alter", "create"]),
@@ -177,7 +177,7 @@ const PLACES: &[(&str, &[&str])] = &[
     ("exclude-internal", &["list", "describe"]),
 ];
 
-/// The first pair of options that exclude each other for every action.
+/// Returns the error for the first pair of options that exclude each other.
 fn exclusive_pair(values: &Values) -> Option<String> {
     let has = |long: &str| values.has(long);
     let counts = ["partitions", "replication-factor"];

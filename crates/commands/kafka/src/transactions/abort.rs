@@ -1,4 +1,4 @@
-//! `abort`: ends a transaction in one partition, whether or not its coordinator knows of it.
+//! `abort`: aborts a transaction in one partition, even if no coordinator knows the transaction.
 
 use anyhow::{Result, anyhow, bail};
 use client::TopicPartition;
@@ -10,20 +10,18 @@ use super::{connect, failed, producers_of};
 /// The arguments that identify the transaction.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Abort {
-    /// By the offset at which it begins; the partition knows the producer.
+    /// The start offset of the transaction. The partition's leader is queried for the producer.
     At { partition: TopicPartition, start_offset: i64 },
-    /// By its producer, for brokers before 3.0.
+    /// The producer of the transaction, for brokers before 3.0.
     Of(OpenTransaction),
 }
 
-/// The id and the epoch of a producer, and the epoch of its coordinator, as far as they are given.
+/// The optional arguments for the producer id, the producer epoch and the coordinator epoch.
 type Producer = (Option<i64>, Option<i16>, Option<i32>);
 
 impl Abort {
-    /// Checks that a transaction is identified.
-    ///
     /// # Errors
-    /// When something is missing.
+    /// Fails unless the arguments have a start offset or all three values of the producer.
     pub(super) fn of(
         partition: TopicPartition,
         start_offset: Option<i64>,
@@ -46,15 +44,14 @@ impl Abort {
             partition,
             producer_id,
             producer_epoch,
-            // A producer whose first transaction hangs has had no coordinator in this partition.
+            // If a producer's first transaction hangs, the partition has no coordinator epoch for
+            // that producer and reports -1.
             coordinator_epoch: coordinator_epoch.max(0),
         }))
     }
 
-    /// Ends the transaction.
-    ///
     /// # Errors
-    /// When there is none, or the cluster refuses.
+    /// Fails if no transaction starts at the offset, or the cluster rejects a request.
     pub(super) async fn execute(self, target: &Target) -> Result<()> {
         let (connected, transaction) = match self {
             Self::Of(transaction) => {

@@ -1,8 +1,8 @@
-//! `find-hanging`: open transactions in partitions that no coordinator will end. They hold back the
-//! last stable offset, so that `read_committed` consumers stand still.
+//! `find-hanging`: finds open transactions in partitions that no coordinator will end. Such a
+//! transaction holds back the last stable offset, which blocks `read_committed` consumers.
 //!
-//! Departure from Kafka: a transaction that ends during the search is not listed, and there is a
-//! warning if the ACLs may hide a coordinator's transactions.
+//! Unlike Kafka's tool, this tool omits a transaction that ends during the search, and warns if
+//! ACLs may hide a coordinator's transactions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -17,19 +17,18 @@ use target::Target;
 
 use super::{connect, failed};
 
-/// The number of topics or partitions that one request asks for.
+/// The maximum number of topics or partitions in one request.
 const BATCH_COUNT: usize = 500;
 
 const MINUTE_MS: i64 = 60_000;
 const MINUTES: i32 = 15;
 
-/// The partitions to look at.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Search {
     broker_id: Option<i32>,
     topic: Option<String>,
     index: Option<i32>,
-    /// Transactions that were written to since may not have reached their timeout.
+    /// A transaction with a write within this time is skipped, as it may not have timed out yet.
     timeout_ms: i64,
 }
 
@@ -48,10 +47,8 @@ impl Candidate {
 }
 
 impl Search {
-    /// Checks that the search has a limit.
-    ///
     /// # Errors
-    /// When it has none, or a partition has no topic.
+    /// Fails if neither a topic nor a broker limits the search, or a partition has no topic.
     pub(super) fn of(
         broker_id: Option<i32>,
         (topic, index): (Option<String>, Option<i32>),
@@ -70,10 +67,10 @@ impl Search {
         Ok(Self { broker_id, topic, index, timeout_ms })
     }
 
-    /// The hanging transactions, in the order of their partitions.
+    /// Returns the hanging transactions, sorted by partition.
     ///
     /// # Errors
-    /// When the cluster refuses or does not answer.
+    /// Fails if the cluster rejects a request or does not respond.
     pub(super) async fn execute(self, target: &Target, now_ms: i64) -> Result<Vec<Candidate>> {
         let first = match (&self.topic, self.index) {
             (None, _) => "listTopics",
@@ -87,9 +84,9 @@ impl Search {
             (Some(_), Some(_)) => self.undescribed(1, &error),
         })?;
         if let Some(id) = self.broker_id {
-            // What else is wrong is told by the search.
+            // An error is ignored here, because the search reports any other problem.
             let described = admin.describe_cluster().await;
-            if described.is_ok_and(|it| it.nodes.iter().all(|broker| broker.id != id)) {
+            if described.is_ok_and(|cluster| cluster.nodes.iter().all(|broker| broker.id != id)) {
                 terminal::warn(format_args!("broker {id} is not running, or does not exist"));
             }
         }
@@ -133,7 +130,7 @@ impl Search {
         Ok(candidates)
     }
 
-    /// The failure to describe the producers of so many partitions.
+    /// Builds the error for a failure to describe the producers of `count` partitions.
     fn undescribed(&self, count: usize, error: &anyhow::Error) -> anyhow::Error {
         let broker = optional(self.broker_id);
         let what = format!("Failed to describe producers for {count} partitions on broker");
@@ -145,7 +142,7 @@ impl Search {
             (Some(topic), Some(index)) => return Ok(vec![TopicPartition::new(topic, index)]),
             (Some(topic), None) => vec![topic.clone()],
             (None, _) => {
-                // Offsets of groups are committed in transactions too.
+                // Internal topics are included, because transactions also commit group offsets.
                 let listed = admin.list_topics().await;
                 let listed =
                     listed.map_err(|error| failed("Failed to list topics", &error.into()))?;
@@ -164,16 +161,16 @@ impl Search {
         Ok(partitions)
     }
 
-    /// The partitions of a topic that the broker has, or all if none is named.
+    /// Returns the topic's partitions with a replica on the selected broker, or on any broker.
     fn replicas_of(&self, topic: &TopicDescription) -> Vec<TopicPartition> {
         let partitions = topic.partitions.iter();
-        let here =
-            partitions.filter(|it| self.broker_id.is_none_or(|id| it.replicas.contains(&id)));
+        let here = partitions
+            .filter(|partition| self.broker_id.is_none_or(|id| partition.replicas.contains(&id)));
         here.map(|it| TopicPartition::new(&topic.name, it.index)).collect()
     }
 }
 
-/// The open transactions to which nothing was written since.
+/// Returns the open transactions whose last write was before `since_ms`.
 fn open_for_long(
     producers: BTreeMap<TopicPartition, Vec<ActiveProducer>>,
     since_ms: i64,
@@ -187,7 +184,7 @@ fn open_for_long(
     candidates.collect()
 }
 
-/// The transactions of these producers that coordinators know, by producer id.
+/// Returns the transactions that coordinators know for the candidates' producers, by producer id.
 async fn known_transactions(
     admin: &Admin,
     candidates: &[Candidate],
@@ -223,7 +220,8 @@ async fn check_permissions(admin: &Admin) -> Result<()> {
     require_all_ids(&probe, &probe.responding_broker().await.context("no broker responds")?).await
 }
 
-/// Whether no coordinator will end it: one that does names the partitions that miss the end.
+/// Returns whether no coordinator will end the transaction. A coordinator lists each partition of a
+/// transaction that still needs a marker.
 fn is_hanging(candidate: &Candidate, known: &BTreeMap<i64, DescribedTransaction>) -> bool {
     let transaction = known.get(&candidate.producer.id);
     transaction.is_none_or(|known| !known.partitions.contains(&candidate.partition))

@@ -1,8 +1,8 @@
 //! `klamm transactions` (`kafka-transactions`): shows transactions as coordinators and partitions
-//! know them, and ends those that hang (KIP-664).
+//! know them, and aborts hanging transactions (KIP-664).
 //!
-//! Departures from Kafka's tool: brokers and partitions come in their order, where Kafka's tool
-//! goes by a hash table, and `forceTerminateTransaction` takes `--transactional-id` too.
+//! Brokers and partitions are sorted, whereas Kafka's tool prints them in hash table order. Unlike
+//! in Kafka's tool, `forceTerminateTransaction` also accepts `--transactional-id`.
 
 mod abort;
 mod hanging;
@@ -43,10 +43,10 @@ enum Action {
     Terminate { id: String },
 }
 
-/// Runs the tool.
+/// Runs the tool, which prints its own failures as Kafka's tool does.
 ///
 /// # Errors
-/// When the arguments are wrong; what fails later is printed as Kafka's tool does.
+/// Fails if the arguments are invalid.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),
@@ -62,10 +62,10 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 }
 
 impl Action {
-    /// The action that the arguments ask for, or why they do not go together.
+    /// Reads the action from the arguments. The inner error is an invalid combination of options.
     ///
     /// # Errors
-    /// When a value is no number.
+    /// Fails if a value is not a number.
     fn read(program: &str, subcommand: &str, values: &Values) -> Result<Result<Self>, UsageError> {
         let given = (subcommand, values);
         let integer = |long| TOOL.integer(program, given, long);
@@ -176,14 +176,14 @@ async fn describe(admin: &Admin, id: &str) -> client::Result<DescribedTransactio
     admin.describe_transactions(&[id]).await.remove(id).unwrap_or_else(unknown)
 }
 
-/// Ends the transaction of a transactional id, and warns if the id is not known: fencing creates
-/// it, so that a mistyped one would go unnoticed.
+/// Ends the transaction of a transactional id, and warns if the id is unknown. Fencing creates an
+/// unknown id, so a typo would otherwise go unnoticed.
 async fn terminate(admin: &Admin, id: &str) -> Result<()> {
     match describe(admin, id).await {
         Err(error) if error.code() == Some(ErrorCode::TRANSACTIONAL_ID_NOT_FOUND) => {
             terminal::warn(format_args!("transactional id {id} has no transaction"));
         }
-        // A coordinator that has not responded is not waited for twice.
+        // The coordinator has not responded, so do not wait for a second timeout.
         Err(error) if error.kind() == ErrorKind::Timeout => return Err(error.into()),
         _ => {}
     }
@@ -199,7 +199,7 @@ async fn producers_of(
     Ok(described.remove(partition).transpose()?.unwrap_or_default())
 }
 
-/// The failure of a part of the work, as Kafka's tool reports it.
+/// Builds the error for a failed step, in the format of Kafka's tool.
 fn failed(what: impl Display, error: &anyhow::Error) -> anyhow::Error {
     let words = failure::words_of(error);
     anyhow!("{what}: {words}. Enable debug logging for additional detail.")

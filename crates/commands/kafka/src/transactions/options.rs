@@ -9,7 +9,7 @@ pub static TOOL: Tool = Tool {
         options: &[
             OptionSpec { short: Some('v'), ..OptionSpec::VERSION },
             OptionSpec::COMMAND_CONFIG,
-            // One value: what follows is the subcommand.
+            // The option takes a single value, because the next word is the subcommand.
             OptionSpec { value: Some("HOST:PORT"), ..OptionSpec::BOOTSTRAP_SERVER },
         ],
         ..Subcommand::NONE

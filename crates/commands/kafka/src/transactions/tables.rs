@@ -11,10 +11,9 @@ use crate::TAB_SEPARATED;
 
 const MINUTE_MS: i64 = 60_000;
 
-/// Stands for a time or an offset that there is not.
+/// The text for a missing time or offset.
 const NONE: &str = "None";
 
-/// The transactions of a list.
 pub(super) fn listed(transactions: &[ListedTransaction]) -> Table {
     let columns = [
         ("transactionalId", "TransactionalId"),
@@ -33,7 +32,6 @@ pub(super) fn listed(transactions: &[ListedTransaction]) -> Table {
     table(&columns, &["transactionalId", "state"], rows)
 }
 
-/// A transaction at this time.
 pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i64) -> Table {
     let columns = [
         ("coordinator", "CoordinatorId"),
@@ -62,7 +60,6 @@ pub(super) fn described(id: &str, transaction: &DescribedTransaction, now_ms: i6
     table(&columns, &["state", "durationMs", "partitions"], [row])
 }
 
-/// The producers of a partition.
 pub(super) fn producers(producers: &[ActiveProducer]) -> Table {
     let columns = [
         ("producerId", "ProducerId"),
@@ -85,7 +82,6 @@ pub(super) fn producers(producers: &[ActiveProducer]) -> Table {
     table(&columns, &["producerId", "transactionStartOffset"], rows)
 }
 
-/// Hanging transactions at this time.
 pub(super) fn hanging(transactions: &[Candidate], now_ms: i64) -> Table {
     let columns = [
         ("topic", "Topic"),
@@ -121,8 +117,8 @@ fn number_or_minus_one(number: Option<i64>) -> Cell {
     number.map_or_else(|| Cell::with_text(Value::Null, "-1"), Cell::of)
 }
 
-/// A table whose columns are as wide as their longest value, each with a tab behind it.
-/// `essential` has the JSON names of those that a narrow terminal keeps.
+/// Builds a table whose columns are as wide as their longest value and end with a tab. `essential`
+/// has the JSON names of the columns that a narrow terminal keeps.
 fn table(
     columns: &[(&'static str, &'static str)],
     essential: &[&str],

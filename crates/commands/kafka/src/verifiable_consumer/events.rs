@@ -8,7 +8,7 @@ use terminal::json_line::{Object, array};
 
 use crate::support::json_fields::JsonFields;
 
-/// The records of one partition that were fetched together: their number and offsets.
+/// The count and the offset range of the records that one poll returned for a partition.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Consumed {
     count: usize,
@@ -18,7 +18,7 @@ pub(super) struct Consumed {
 
 type ByPartition<T> = BTreeMap<TopicPartition, T>;
 
-/// Sums records up by partition.
+/// Summarizes records by partition.
 pub(super) fn summary(records: &[ConsumerRecord]) -> ByPartition<Consumed> {
     let mut summary = BTreeMap::new();
     for record in records {
@@ -57,7 +57,8 @@ pub(super) fn record_data(record: &ConsumerRecord) -> String {
         .finish()
 }
 
-/// The event for `received` records, of which those in the summary count.
+/// The event for a poll that returned `received` records. `summary` covers only the records within
+/// `--max-messages`.
 pub(super) fn records_consumed(received: usize, summary: &ByPartition<Consumed>) -> String {
     let partitions = summary.iter().map(|(partition, consumed)| {
         Object::of_partition(partition)
@@ -89,7 +90,7 @@ mod tests {
     use super::*;
     use crate::testing::test_record;
 
-    /// Checks the text behind the time.
+    /// Checks the text of an event after its timestamp.
     fn check(event: &str, expected: &str) {
         let (_, rest) = event.split_once(',').unwrap();
         assert_eq!(rest, expected);

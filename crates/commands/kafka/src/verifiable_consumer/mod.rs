@@ -1,8 +1,7 @@
-//! `klamm verifiable-consumer` (`kafka-verifiable-consumer`): reads a topic as a member of a group
-//! and prints an event for everything that happens.
+//! `klamm verifiable-consumer` (`kafka-verifiable-consumer`): reads a topic as a member of a group,
+//! and prints a JSON event for each assignment, revocation, poll and commit.
 //!
-//! Departure from Kafka's tool: partitions are told of in their order, which there is that of a
-//! hash table.
+//! Events list partitions in sorted order, whereas Kafka's tool lists them in hash table order.
 
 mod events;
 mod options;
@@ -34,13 +33,12 @@ use options::Plan;
 pub use options::TOOL;
 use shutdown::Shutdown;
 
-/// The backoff after a retriable failure.
 const RETRY_BACKOFF: Duration = Duration::from_millis(100);
 
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or there is no consumer.
+/// Fails if the arguments are invalid, or the consumer cannot be created.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.read_or_help(&call.program, &call.arguments, out)? {
         ControlFlow::Continue(values) => values,
@@ -71,7 +69,7 @@ async fn consume(plan: &Plan, target: &Target) -> Result<ExitCode> {
     shutdown.complete()
 }
 
-/// Logs the error that has ended the reading, unless it is one of the output.
+/// Logs the error that has stopped the consumer. An I/O error is returned instead.
 fn log_failure(outcome: Result<()>) -> Result<()> {
     match outcome {
         Err(error) if !error.is::<io::Error>() => {
@@ -89,12 +87,11 @@ async fn connect(plan: &Plan, target: &Target) -> Result<Cluster> {
     Ok(cluster)
 }
 
-/// Prints an event at once.
 fn print(event: &str) -> io::Result<()> {
     writeln!(io::stdout(), "{event}")
 }
 
-/// Reads until the requested number of records or a signal has arrived.
+/// Consumes until the requested number of records has been read or a signal arrives.
 async fn read(plan: &Plan, consumer: &mut Consumer, shutdown: &mut Shutdown) -> Result<()> {
     consumer.set_rebalance_listener(EventPrinter)?;
     consumer.subscribe([&plan.topic])?;
@@ -122,7 +119,7 @@ async fn read(plan: &Plan, consumer: &mut Consumer, shutdown: &mut Shutdown) -> 
 
 /// Waits for at least one record. Retriable failures are logged.
 async fn next_records(consumer: &mut Consumer) -> Result<Vec<ConsumerRecord>> {
-    // With a slow output, records are always ready. The caller must see signals all the same.
+    // If the output is slow, records are always ready. Yield so that the caller still sees signals.
     yield_now().await;
     loop {
         match consumer.poll(Duration::MAX).await {
@@ -135,8 +132,8 @@ async fn next_records(consumer: &mut Consumer) -> Result<Vec<ConsumerRecord>> {
     }
 }
 
-/// Commits and prints the outcome. A signal does not cancel the commit: the records are printed,
-/// and the next member would print them again.
+/// Commits offsets and prints the outcome. A signal does not cancel the commit, because the records
+/// have been printed and the next member would print them again.
 async fn commit(
     consumer: &mut Consumer,
     offsets: &BTreeMap<TopicPartition, i64>,
@@ -149,7 +146,7 @@ async fn commit(
         None => shutdown.finish(committing).await?.unwrap_or_else(unfinished_commit),
     };
     match outcome {
-        // Another member has taken its place. No other failed commit ends the tool.
+        // Another member has taken this instance id. No other commit failure ends the tool.
         Err(error) if error.code() == Some(ErrorCode::FENCED_INSTANCE_ID) => Err(error.into()),
         outcome => {
             let error = outcome.as_ref().err().map(client::Error::message);
@@ -164,8 +161,8 @@ fn unfinished_commit() -> client::Result<()> {
     Err(client::Error::new(ErrorKind::Timeout, message))
 }
 
-/// Prints the partitions that are assigned and revoked. If the output is closed, the next event of
-/// the tool fails.
+/// Prints the partitions that are assigned and revoked. Write errors are ignored here, because a
+/// closed output also fails the tool's next event.
 struct EventPrinter;
 
 impl RebalanceListener for EventPrinter {
@@ -179,7 +176,7 @@ impl RebalanceListener for EventPrinter {
         Ok(())
     }
 
-    /// Kafka's tool has no separate event for a loss.
+    /// Kafka's tool has no separate event for lost partitions.
     async fn on_lost(&mut self, rebalance: &mut Rebalance) -> client::Result<()> {
         self.on_revoked(rebalance).await
     }

@@ -70,7 +70,6 @@ pub(super) struct Plan {
     /// None for no limit.
     pub(super) record_count: Option<usize>,
     pub(super) is_verbose: bool,
-    /// Whether the consumer commits automatically.
     pub(super) is_auto_commit: bool,
     /// The longest time for closing the consumer.
     pub(super) close_timeout: Duration,
@@ -80,10 +79,8 @@ pub(super) struct Plan {
 const CLOSE_TIMEOUT_MS: i32 = 30_000;
 
 impl Plan {
-    /// Reads the values.
-    ///
     /// # Errors
-    /// When one is none, in the words of Kafka's tool.
+    /// Fails with the message of Kafka's tool if an option has an invalid value.
     pub(super) fn of(values: &Values) -> Result<Self, String> {
         let record_count = values.convert::<i32>("max-messages", "Integer")?;
         let close_timeout_ms = values.convert::<i32>("close-timeout", "Integer")?;
@@ -99,10 +96,10 @@ impl Plan {
     }
 }
 
-/// The properties of the consumer. As in Kafka's tool, arguments override them.
+/// Builds the consumer's target. As in Kafka's tool, arguments override the properties file.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// Fails if the file cannot be read.
 pub(super) fn target(values: &Values, plan: &Plan) -> Result<Target> {
     let file = values.current("command-config", "consumer.config");
     let mut target = Target::of_tool(values, values.last(file), [])?;
@@ -128,7 +125,7 @@ pub(super) fn target(values: &Values, plan: &Plan) -> Result<Target> {
     copy("group-id", "group.id");
     copy("group-instance-id", "group.instance.id");
     let group = values.last("group-id").unwrap_or_default();
-    // The client id of Kafka's consumer, which descriptions of groups show.
+    // This is the default client id of Kafka's consumer, which appears in group descriptions.
     target.properties.set_default("client.id", format!("consumer-{group}-1"));
     target.properties.set("enable.auto.commit", plan.is_auto_commit.to_string());
     let reset = values.last("reset-policy").unwrap_or("earliest");

@@ -1,7 +1,7 @@
 //! `klamm verifiable-share-consumer` (`kafka-verifiable-share-consumer`): reads a topic as a member
-//! of a share group, and prints an event for each delivery and confirmation.
+//! of a share group, and prints an event for each delivery and confirmed acknowledgement.
 //!
-//! Departs from Kafka's tool in that every mode waits for the confirmations before the next poll.
+//! Unlike in Kafka's tool, every mode waits for the confirmations before the next poll.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -72,7 +72,7 @@ struct Plan {
     is_verbose: bool,
 }
 
-/// The offsets of each partition, with the confirmation of each.
+/// The acknowledged offsets of each partition, each with the broker's pending confirmation.
 type Acknowledged = BTreeMap<TopicPartition, Vec<(i64, Confirmation)>>;
 
 impl Plan {
@@ -85,7 +85,7 @@ impl Plan {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are invalid, or there is no consumer.
+/// Fails if the arguments are invalid, or the consumer cannot be created.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.read_or_help(&call.program, &call.arguments, out)? {
         ControlFlow::Continue(values) => values,
@@ -104,8 +104,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     runtime::run_beside(consume(&values, &target, &plan))
 }
 
-/// The outcomes of `--ack-pattern`. The consumer renews locks itself, so `renew` stands for the
-/// next other entry.
+/// Parses `--ack-pattern`. The consumer renews locks automatically, so each `renew` is replaced by
+/// the next entry that is not `renew`.
 fn pattern(values: &Values) -> Result<Vec<Outcome>, String> {
     let mode = values.last("acknowledgement-mode").unwrap_or("auto").to_ascii_lowercase();
     let text = values.last("ack-pattern").unwrap_or_default().to_ascii_uppercase();
@@ -145,7 +145,7 @@ async fn read(plan: &Plan, consumer: &mut ShareConsumer, shutdown: &mut Shutdown
         && let Some(records) = shutdown.until_signal(consumer.poll(Duration::MAX)).await?
     {
         let mut confirming = pin!(confirm(plan, acknowledge(plan, records?)?));
-        // A signal does not hide the confirmations.
+        // After a signal, the tool still waits for the confirmations and prints them.
         count += match shutdown.until_signal(&mut confirming).await? {
             Some(confirmed) => confirmed?,
             None => shutdown.finish(confirming).await?.transpose()?.unwrap_or(0),

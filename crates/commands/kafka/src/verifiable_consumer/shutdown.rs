@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - `shutdown_requested` is printed as soon as the first signal arrives.
-//! - All remaining work shares one `--close-timeout`, and a second signal ends it at once.
+//! - All remaining work shares one `--close-timeout`, and a second signal ends that work at once.
 
 use std::io;
 use std::pin::pin;
@@ -14,7 +14,7 @@ use tokio::time::{Instant, timeout_at};
 
 use super::{events, print};
 
-/// The signals, and the time that is left after the first.
+/// Catches signals, and limits the time that the shutdown may take.
 pub(super) struct Shutdown {
     signals: Signals,
     close_timeout: Duration,
@@ -33,14 +33,14 @@ impl Shutdown {
     pub(super) fn complete(self) -> anyhow::Result<ExitCode> {
         print(&events::plain("shutdown_complete"))?;
         let Some(signal) = self.caught else {
-            // Kafka's tools print this whenever their process ends.
+            // Kafka's tools print `shutdown_requested` on every exit, even without a signal.
             print_requested()?;
             return Ok(ExitCode::SUCCESS);
         };
         Ok(signal.exit_code().into())
     }
 
-    /// Runs work until the first signal. Returns none if that has arrived.
+    /// Runs `work` until the first signal. Returns `None` once a signal has arrived.
     pub(super) async fn until_signal<T>(
         &mut self,
         work: impl Future<Output = T>,
@@ -57,7 +57,7 @@ impl Shutdown {
         }
     }
 
-    /// Runs the last work of the tool. Returns none at the deadline or on a second signal.
+    /// Runs a step of the shutdown. Returns `None` at the deadline or on a second signal.
     pub(super) async fn finish<T>(
         &mut self,
         work: impl Future<Output = T>,

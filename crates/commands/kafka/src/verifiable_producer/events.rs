@@ -7,14 +7,12 @@ use terminal::json_line::Object;
 
 use crate::support::json_fields::JsonFields;
 
-/// A record that was sent.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Sent {
     pub(super) key: Option<String>,
     pub(super) value: String,
 }
 
-/// The counts at the end.
 #[derive(Debug, Default)]
 pub(super) struct Totals {
     pub(super) sent: u64,
@@ -64,7 +62,7 @@ fn of_record(name: &str, sent: &Sent) -> Object {
 mod tests {
     use super::*;
 
-    /// The text behind the time.
+    /// Returns the text of an event after its timestamp.
     fn untimed(event: &str) -> &str {
         let (time, rest) = event.split_once(',').unwrap();
         assert!(time.starts_with("{\"timestamp\":1"), "{event}");

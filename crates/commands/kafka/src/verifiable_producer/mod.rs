@@ -31,7 +31,7 @@ pub use options::TOOL;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or there is no producer.
+/// Fails if the arguments are invalid, or the producer cannot be created.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.read_or_help(&call.program, &call.arguments, out)? {
         ControlFlow::Continue(values) => values,
@@ -61,7 +61,7 @@ async fn produce(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<E
         Err(signal) => Some(signal),
     };
     if let Some((_, producer)) = sending.producer {
-        // Records that are not acknowledged are reported as errors.
+        // Closing the producer reports each unacknowledged record as an error.
         producer.close().await?;
     }
     out.print_json(events::shutdown_complete())?;
@@ -71,13 +71,12 @@ async fn produce(plan: &Plan, target: &Target, out: &mut dyn Output) -> Result<E
     Ok(caught.map_or(ExitCode::SUCCESS, |signal| signal.exit_code().into()))
 }
 
-/// Reports the outcome of each record.
 #[derive(Debug, Default)]
 struct Reporter(Mutex<Totals>);
 
 impl Reporter {
-    /// Reports a record. The lock keeps events apart.
-    fn tell(&self, sent: &Sent, topic: &str, outcome: Result<RecordMetadata, Exception>) {
+    /// Prints the outcome of a record. Holding the lock keeps events from interleaving.
+    fn report(&self, sent: &Sent, topic: &str, outcome: Result<RecordMetadata, Exception>) {
         let mut totals = self.totals();
         let event = match outcome {
             Ok(written) => {
@@ -86,23 +85,22 @@ impl Reporter {
             }
             Err(exception) => events::send_error(sent, topic, &exception),
         };
-        // If the output is closed, the last lines of the tool fail.
+        // A write error is ignored here, because a closed output also fails the tool's last lines.
         let _ = writeln!(io::stdout(), "{event}");
     }
 
-    /// A thread that panicked left the counts consistent.
+    /// Locks the totals, which stay consistent even if another thread has panicked.
     fn totals(&self) -> MutexGuard<'_, Totals> {
         lock(&self.0)
     }
 }
 
-/// The state of sending.
 struct Sending<'a> {
     plan: &'a Plan,
     reporter: Arc<Reporter>,
     /// None until a broker has responded.
     producer: Option<(Cluster, Producer)>,
-    /// The timestamp of the next record; none for the present time.
+    /// The timestamp of the next record, or `None` to use the current time.
     create_ms: Option<i64>,
     start_ms: i64,
 }
@@ -126,11 +124,11 @@ impl Sending<'_> {
                 let reporter = Arc::clone(&self.reporter);
                 let (name, queued) = (topic.to_owned(), sent.clone());
                 let report = move |result: client::Result<RecordMetadata>| {
-                    reporter.tell(&queued, &name, result.map_err(Exception::from));
+                    reporter.report(&queued, &name, result.map_err(Exception::from));
                 };
-                // Records are only queued here.
+                // This only queues the record. The callback reports the outcome.
                 if let Err(error) = producer.send_with_callback(record, report).await {
-                    self.reporter.tell(
+                    self.reporter.report(
                         &sent,
                         topic,
                         Err(producing::rejection(&error, cluster, topic)),
@@ -138,13 +136,13 @@ impl Sending<'_> {
                 }
             }
             throttle.pass(index, now_ms).await;
-            // While the queue has room nothing here waits, so that a signal would not be seen.
+            // Nothing above waits while the queue has room, so yield to let the caller see signals.
             tokio::task::yield_now().await;
         }
         Ok(())
     }
 
-    /// As in Kafka's tool, the timestamps advance by the time since the start.
+    /// Returns a record's timestamp. As in Kafka's tool, each call adds the time since the start.
     fn next_create_ms(&mut self, now_ms: i64) -> i64 {
         let Some(create_ms) = &mut self.create_ms else {
             return now_ms;
@@ -154,13 +152,13 @@ impl Sending<'_> {
         this
     }
 
-    /// Waits for a broker as long as a record may, and then reports the record as failed.
+    /// Waits for a broker for up to `max.block.ms`. After that timeout, reports `sent` as failed.
     async fn connect(&mut self, target: &Target, sent: &Sent) -> Result<()> {
         let topic = &self.plan.topic;
         let cluster = match producing::connect(target, topic).await {
             Ok(cluster) => cluster,
             Err(error) => {
-                self.reporter.tell(sent, topic, Err(error.downcast()?));
+                self.reporter.report(sent, topic, Err(error.downcast()?));
                 return Ok(());
             }
         };

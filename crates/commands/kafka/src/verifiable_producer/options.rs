@@ -47,7 +47,6 @@ pub static TOOL: Subcommand = Subcommand {
     exclusive: &[],
 };
 
-/// The records to send.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct Plan {
     pub(super) topic: String,
@@ -62,10 +61,8 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    /// Reads the values.
-    ///
     /// # Errors
-    /// When one is none, in the words of Kafka's tool.
+    /// Fails with the message of Kafka's tool if an option has an invalid value.
     pub(super) fn of(values: &Values) -> Result<Self, String> {
         let integer = |option| values.convert::<i32>(option, "Integer");
         if let Some(acks) = integer("acks")?.filter(|acks| ![0, 1, -1].contains(acks)) {
@@ -84,11 +81,10 @@ impl Plan {
         })
     }
 
-    /// Record number `index`.
     pub(super) fn record(&self, index: u64) -> Sent {
         let key = self.repeating_keys.map(|count| match u64::try_from(count) {
             Ok(count) if count > 0 => (index % count).to_string(),
-            // Kafka's tool never reaches the end of these.
+            // With a count of 0 or less, the keys of Kafka's tool never wrap around.
             _ => index.to_string(),
         });
         let value = match self.value_prefix {
@@ -99,18 +95,18 @@ impl Plan {
     }
 }
 
-/// The properties of the producer. As in Kafka's tool, those of the file override arguments.
+/// Builds the producer's target. As in Kafka's tool, the properties file overrides arguments.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// Fails if the file cannot be read.
 pub(super) fn target(values: &Values) -> Result<Target> {
     let file = values.current("command-config", "producer.config");
     let mut target = Target::of_tool(values, values.last(file), [])?;
     target.prefer_properties();
     target.properties.set_default("acks", values.last("acks").unwrap_or("-1"));
-    // As in Kafka's tool: each record is sent once.
+    // As in Kafka's tool, each record is sent only once by default.
     target.properties.set_default("retries", "0");
-    // Kafka's producers let the broker create what they write to.
+    // Kafka's producers always let the broker create their topic.
     target.properties.set("allow.auto.create.topics", "true");
     Ok(target)
 }

@@ -1,4 +1,4 @@
-//! The state of the quorum as JSON, with the names of Kafka's tool.
+//! Formats the state of the quorum as JSON, with field names that follow Kafka's tool.
 
 use anyhow::Result;
 use serde_json::json;
@@ -7,10 +7,8 @@ use terminal::json_line::{Object, array};
 use super::{Quorum, Replica};
 
 impl Quorum {
-    /// The state of the quorum.
-    ///
     /// # Errors
-    /// When it has no leader.
+    /// Fails if the quorum has no leader.
     pub(in crate::metadata_quorum) fn status_object(&self) -> Result<Object> {
         let lag = self.lag()?;
         Ok(Object::new()

@@ -1,4 +1,4 @@
-//! The replicas of the quorum as a table: how far each is, and when it last fetched.
+//! Formats the replicas of the quorum as a table, with each replica's offset, lag and last fetch.
 
 use anyhow::{Result, bail};
 use serde_json::Value;
@@ -9,10 +9,10 @@ use super::{Quorum, Replica};
 use crate::TAB_SEPARATED;
 
 impl Quorum {
-    /// A row for each replica. With the time it is now, the text says how long ago they fetched.
+    /// Returns a row for each replica. If `now_ms` is given, the text has ages, not timestamps.
     ///
     /// # Errors
-    /// When the quorum has no leader, or a replica has fetched in the future.
+    /// Fails if the quorum has no leader, or if a timestamp is later than `now_ms`.
     pub(in crate::metadata_quorum) fn replication(&self, now_ms: Option<i64>) -> Result<Table> {
         let leader = self.leader()?;
         let replicas = self.replicas()?.into_iter();

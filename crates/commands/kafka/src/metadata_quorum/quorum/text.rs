@@ -5,10 +5,8 @@ use anyhow::Result;
 use super::{Quorum, Replica};
 
 impl Quorum {
-    /// The state of the quorum.
-    ///
     /// # Errors
-    /// When it has no leader.
+    /// Fails if the quorum has no leader.
     pub(in crate::metadata_quorum) fn status(&self) -> Result<String> {
         let lag = self.lag()?;
         Ok(format!(

@@ -1,5 +1,5 @@
-//! The place of a value in a JSON text. Parsed values have no positions, so the text is scanned
-//! again when there is an error to report.
+//! Finds the position of a value in a JSON text. Parsed values have no positions, so the text is
+//! scanned again when there is an error to report.
 
 use serde_json::{Deserializer, Value};
 
@@ -25,13 +25,14 @@ pub(super) fn line_of(text: &str, path: &[Step]) -> usize {
     text[..text.len() - rest.len()].matches('\n').count() + 1
 }
 
-/// The text from a value on, given the text from its object or array on.
+/// Takes a text that starts at an object or an array, and returns the rest of that text from the
+/// value that `step` selects.
 fn enter(container: &str, step: Step) -> Option<&str> {
     let mut rest = container.get(1..)?.trim_start();
     match step {
         Step::Index(index) => (0..index).try_fold(rest, |rest, _| Some(skip(rest)?.1)),
         Step::Key(wanted) => {
-            // Of a repeated key, the last value counts.
+            // If a key is repeated, the parser keeps the last value.
             let mut found = None;
             while let Some((key, value)) = skip(rest) {
                 found = if key == wanted { Some(value) } else { found };

@@ -1,5 +1,5 @@
-//! A topic as two tables, one for itself and one for its partitions. In JSON it is one object,
-//! which has the partitions in a field.
+//! Prints a topic as two tables, one for the topic and one for its partitions. In JSON, a topic is
+//! one object, which has the partitions in a field.
 
 use std::io;
 
@@ -15,10 +15,10 @@ use crate::topics::id_text;
 const PLAIN: Width = Width::Fixed(0);
 
 impl Excerpt<'_> {
-    /// Prints the topic and the selected partitions; nothing if nothing is selected.
+    /// Prints the topic and the selected partitions, or nothing if the filter selects nothing.
     ///
     /// # Errors
-    /// When it cannot be written.
+    /// Fails if the output cannot be written.
     pub(in crate::topics) fn print(&self, out: &mut dyn Output) -> io::Result<()> {
         let has_objects = out.objects().is_some();
         if self.is_with_topic || has_objects && !self.partitions.is_empty() {
@@ -119,7 +119,6 @@ impl Partition {
     }
 }
 
-/// The ids of brokers.
 fn brokers(ids: &[i32]) -> Cell {
     Cell::with_text(json!(ids), join(ids))
 }

@@ -1,4 +1,4 @@
-//! Descriptions of topics through each of the filters.
+//! Tests the description of a topic with each filter.
 
 use terminal::output::json_of;
 
