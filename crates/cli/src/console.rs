@@ -1,4 +1,4 @@
-//! `klamm console`: the web console as a process.
+//! Runs the web console for `klamm console`.
 //!
 //! Invariant: the access token is printed only for the person who starts the console. It is never
 //! written to a log.
@@ -206,8 +206,8 @@ fn token(path: Option<&str>) -> Result<Secret> {
     Ok(Secret::new(token))
 }
 
-/// The service that the options or the profile name. Without one, a private console uses the
-/// service on this machine that belongs to its cluster, which may start and stop at any time.
+/// Returns a lookup for the service that the options or the profile name. If they name none, a
+/// private console uses its cluster's service on this machine, which may start or stop at any time.
 fn lookup<T: Clone + Send + Sync + 'static>(
     values: &Values,
     service: Service,
@@ -225,7 +225,8 @@ fn lookup<T: Clone + Send + Sync + 'static>(
         return Ok(Box::new(|| None));
     }
     let (servers, tls) = (target.servers().to_owned(), given.tls);
-    // A registry's client has a cache, so it is kept. It also outlasts a restart of the brokers.
+    // The client is reused, because a registry's client has a cache. The client also stays in use
+    // while the brokers restart.
     let last = Mutex::new(None::<(String, T)>);
     let find = move || {
         let mut last = lock(&last);
@@ -247,7 +248,7 @@ fn lookup<T: Clone + Send + Sync + 'static>(
 }
 
 fn connect_cluster(endpoint: Endpoint) -> Result<ConnectCluster> {
-    // Pages show the URL.
+    // The console's pages show the URL, so the URL must not contain a password.
     ensure!(
         !endpoint.url.contains('@'),
         "--connect takes no credentials; set KLAMM_CONNECT_USER instead"
@@ -260,7 +261,7 @@ fn schema_registry(Endpoint { url, user, tls }: Endpoint) -> Result<schema::Regi
     let mut settings = ConfigMap::from_iter(tls);
     settings.set("schema.registry.url", url);
     settings.extend(user.map(|user| ("basic.auth.user.info".to_owned(), user.reveal().clone())));
-    // A record registers nothing, and gets a version that is seconds old at most.
+    // The console must not register schemas, and caches the latest version only for seconds.
     settings.set("auto.register.schemas", "false");
     settings.set("use.latest.version", "true");
     settings.set("latest.cache.ttl.sec", "2");

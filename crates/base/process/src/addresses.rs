@@ -1,10 +1,11 @@
-//! The addresses of the nodes of this machine and user.
+//! Lists the addresses of the nodes that this user runs on this machine.
 
 use crate::selection::Selection;
 use crate::statement::Statement;
 
-/// Each address with whose it is, such as `127.0.0.1:9092` and `PLAINTEXT of node 1`: those where
-/// controllers are reached, or else those where brokers are. None if it cannot be seen what runs.
+/// Returns the addresses of the running controllers or brokers, each with a description, such as
+/// `127.0.0.1:9092` and `PLAINTEXT of node 1`. Returns an empty list if the processes cannot be
+/// listed.
 pub fn addresses(are_for_controllers: bool) -> Vec<(String, String)> {
     let nodes = Selection::default().find().unwrap_or_default();
     let of_node = nodes.iter().flat_map(|node| of_node(&node.statement, are_for_controllers));

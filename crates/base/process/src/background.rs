@@ -1,15 +1,13 @@
-//! A node in the background: a session of its own, no input, output in a file. Whoever starts it
-//! waits until it is ready or has failed.
+//! Starts a server in the background, with its own session, no input, and its output in a log file.
+//! The starting command, called the *starter*, waits until the server is ready or has failed.
 //!
-//! The two talk over the node's standard error, which is a pipe until the node is ready:
+//! Until the server is ready, its standard error is a pipe to the starter:
 //!
 //! ```text
-//! what the node complains of while it starts, then either
-//!   a zero byte and the line that says it is ready  ─> it goes on, and its errors to its log
-//!   the end                                         ─> it has failed; its exit code says how
+//! the warnings and errors of the startup, followed by either
+//!   a zero byte and the ready message  ─> the server keeps running, and sends errors to its log
+//!   the end of the pipe                ─> the server has failed, and has an exit code
 //! ```
-//!
-//! Not the job of this module: the node.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
@@ -26,8 +24,8 @@ use terminal::signals::{OnHangup, Signals};
 
 use crate::{console_url, running};
 
-/// The environment variable that tells a process that it is started in the background, and by
-/// which process: inherited by anybody else, it says nothing.
+/// The environment variable that marks a start in the background. The value is the starter's pid,
+/// so the variable has no effect on other processes that inherit it.
 pub const STARTER: &str = "KLAMM_STARTER";
 
 /// The environment variable for the directory of the log file, as in Kafka's scripts.
@@ -36,21 +34,21 @@ pub const LOG_DIRECTORY: &str = "LOG_DIR";
 /// The log file, as in Kafka's scripts.
 pub const LOG_FILE: &str = "kafkaServer.out";
 
-/// The time after which the wait for a node is explained. Most are ready in milliseconds.
-const SOON: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
+/// The delay after which the starter explains its wait. Most nodes are ready in milliseconds.
+const NOTICE_DELAY: Timespec = Timespec { tv_sec: 2, tv_nsec: 0 };
 
-/// More of a line of the log is not shown.
+/// The maximum number of bytes that are shown of the log's last line.
 const LINE_BYTES_MAX: u64 = 4096;
 
 /// A node that is about to start in the background.
 #[derive(Debug)]
 pub struct Launch {
-    /// `node` or `worker`, for messages.
+    /// The word for the server in messages, such as `node` or `worker`.
     pub kind: &'static str,
     pub program: PathBuf,
-    /// The name that the program is called by first.
+    /// The command line, beginning with the name by which the program is called.
     pub arguments: Vec<OsString>,
-    /// All of them; without it, those of this process.
+    /// The complete environment, or `None` to inherit the environment of this process.
     pub variables: Option<Vec<(OsString, OsString)>>,
     pub directory: PathBuf,
     pub log_file: PathBuf,
@@ -67,17 +65,17 @@ pub struct Starting {
 #[derive(Debug)]
 pub struct Started {
     pub pid: Pid,
-    /// Everything that it complained of until then.
+    /// Everything that the node wrote to standard error during its startup.
     pub complaint: Vec<u8>,
-    /// The line that says that it is ready, or else how the process has ended.
+    /// The node's ready message, or the exit status of a node that has failed.
     pub outcome: Result<String, ExitStatus>,
 }
 
-/// Whoever has started this process and waits until it is ready.
+/// The parent process that has started this process in the background and waits for its startup.
 #[derive(Debug)]
 pub struct Starter(());
 
-/// Where the output goes of a node that works in `directory`, with this value of `LOG_DIR`.
+/// Returns the log file of a node with this working directory and this value of `LOG_DIR`.
 pub fn log_file(directory: &Path, log_directory: Option<&OsStr>) -> PathBuf {
     let log_directory = log_directory.filter(|text| !text.is_empty());
     let log_directory = log_directory.unwrap_or(OsStr::new("logs"));
@@ -85,7 +83,7 @@ pub fn log_file(directory: &Path, log_directory: Option<&OsStr>) -> PathBuf {
 }
 
 impl Launch {
-    /// A start of this program, which logs to the file `log_name`.
+    /// Prepares a start of the current program, which will log to the file `log_name`.
     pub fn of_arguments(
         kind: &'static str,
         arguments: Vec<OsString>,
@@ -103,22 +101,22 @@ impl Launch {
         })
     }
 
-    /// Starts the node and waits until it is ready, or has failed; then its complaint is printed,
-    /// and its exit code is returned.
+    /// Starts the node, waits until it is ready or has failed, and prints its startup errors.
+    /// Returns the node's exit code after a failure, and success otherwise.
     ///
     /// # Errors
-    /// When it cannot be started at all.
+    /// Fails if the process cannot be started.
     pub fn run(&self, out: &mut dyn Output) -> Result<ExitCode> {
         Ok(self.run_until_ready(out)?.err().unwrap_or(ExitCode::SUCCESS))
     }
 
-    /// The same; returns the process, or the exit code of one that has failed.
+    /// Like `run`, but returns the pid of a ready node, or the exit code of a failed node.
     ///
     /// # Errors
-    /// When it cannot be started at all.
+    /// Fails if the process cannot be started.
     pub fn run_until_ready(&self, out: &mut dyn Output) -> Result<Result<Pid, ExitCode>> {
         let (starting, kind) = (self.begin()?, self.kind);
-        if !starting.says_something_within(SOON) {
+        if !starting.reports_within(NOTICE_DELAY) {
             let shown = self.log_file.display();
             let last = last_line(&self.log_file).unwrap_or_default();
             writeln!(io::stderr(), "the {kind} is not ready yet; {shown} ends with: {last}")?;
@@ -153,7 +151,7 @@ impl Launch {
     /// Starts the node and does not wait.
     ///
     /// # Errors
-    /// When it cannot be started at all.
+    /// Fails if the log file cannot be opened or the process cannot be started.
     pub fn begin(&self) -> Result<Starting> {
         let shown = self.log_file.display();
         let log = self.open_log().with_context(|| format!("open log file {shown}"))?;
@@ -188,19 +186,19 @@ impl Launch {
 }
 
 impl Starting {
-    /// Whether the node is ready, has failed or complains within this time.
-    fn says_something_within(&self, time: Timespec) -> bool {
+    /// Returns whether the node writes to standard error or exits within `time`.
+    fn reports_within(&self, time: Timespec) -> bool {
         let Some(errors) = &self.child.stderr else {
             return true;
         };
-        // What cannot be watched is waited for.
+        // If the poll fails, the caller simply waits for the node.
         !matches!(poll(&mut [PollFd::new(errors, PollFlags::IN)], Some(&time)), Ok(0))
     }
 
     /// Waits until the node is ready or has failed.
     ///
     /// # Errors
-    /// When that cannot be seen.
+    /// Fails if the node's output or exit status cannot be read, or the log cannot be written.
     pub fn finish(mut self) -> Result<Started> {
         let mut complaint = Vec::new();
         let errors = self.child.stderr.take();
@@ -221,11 +219,11 @@ impl Starting {
 }
 
 impl Starter {
-    /// Leaves the terminal and the session of whoever has started this process to be in the
-    /// background; none if it was not started so.
+    /// If this process was started in the background, leaves the starter's session and terminal,
+    /// and returns the starter. Otherwise returns `None`.
     ///
     /// # Errors
-    /// When the operating system refuses a session.
+    /// Fails if the operating system cannot create a session.
     pub fn recognize(variables: &[(String, String)]) -> Result<Option<Self>> {
         let given =
             crate::environment::variable(variables, STARTER).and_then(|pid| pid.parse().ok());
@@ -236,39 +234,39 @@ impl Starter {
         Ok(Some(Self(())))
     }
 
-    /// Says that the node is ready, with the line that says so to everybody. From now on errors go
-    /// where output goes.
+    /// Sends the ready message `line` to the starter, which then stops waiting. Afterward, standard
+    /// error goes to the same file as standard output.
     ///
     /// # Errors
-    /// When they cannot be sent there.
+    /// Fails if standard error cannot be redirected.
     pub fn release(self, line: &str) -> Result<()> {
-        // One write, and if nobody reads it, the node runs all the same.
+        // The message is a single write. The node keeps running even if the starter has exited.
         let _ = io::stderr().write_all(format!("\0{line}\n").as_bytes());
         rustix::stdio::dup2_stderr(io::stdout()).context("send errors to the log")
     }
 }
 
-/// Catches the signals that stop this process. In the background, SIGHUP is not one of them.
+/// Catches the signals that stop this process. A process in the background ignores SIGHUP.
 pub fn catch_signals(starter: Option<&Starter>) -> Result<Signals> {
     let on_hangup = if starter.is_some() { OnHangup::Ignore } else { OnHangup::Stop };
     Signals::catch(on_hangup).context("catch signals")
 }
 
-/// Has errors go where output goes if nobody reads them any more. Whoever has started this process
-/// may have been interrupted, and the reason of a failure belongs into the log then.
+/// Redirects standard error to standard output if standard error has no reader. The starter may
+/// have been interrupted, and the reason for a failure must then reach the log.
 pub fn keep_errors() {
     let errors = io::stderr();
     let mut watched = [PollFd::new(&errors, PollFlags::OUT)];
     let at_once = Timespec { tv_sec: 0, tv_nsec: 0 };
     let is_known = poll(&mut watched, Some(&at_once)).is_ok();
-    // A pipe without a reader: Linux reports ERR; macOS reports HUP, if any event is requested.
+    // If a pipe has no reader, Linux reports ERR. macOS reports HUP if any event is requested.
     if is_known && watched[0].revents().intersects(PollFlags::ERR | PollFlags::HUP) {
-        // Without it they are lost as before.
+        // If the redirection fails, the errors are lost, as they would have been without it.
         let _ = rustix::stdio::dup2_stderr(io::stdout());
     }
 }
 
-/// The last line of a log, which may have grown for months.
+/// Returns the last line of a log. Reads only the end, because a log may have grown for months.
 fn last_line(log_file: &Path) -> Option<String> {
     let mut log = File::open(log_file).ok()?;
     let size = log.metadata().ok()?.len();
@@ -278,7 +276,7 @@ fn last_line(log_file: &Path) -> Option<String> {
     Some(String::from_utf8_lossy(&end).lines().last()?.to_owned())
 }
 
-/// The exit code of a process as a shell has it.
+/// Returns the exit code as a shell reports it: a signal counts as 128 plus its number.
 fn exit_code(status: ExitStatus) -> u8 {
     let by_signal = status.signal().map(|signal| signal + 128);
     let code = status.code().or(by_signal);
@@ -313,7 +311,7 @@ mod tests {
     }
 
     #[test]
-    fn an_end_by_a_signal_is_told_as_shells_do() {
+    fn a_signal_gives_the_exit_code_that_shells_report() {
         assert_eq!(exit_code(ExitStatus::from_raw(1 << 8)), 1);
         assert_eq!(exit_code(ExitStatus::from_raw(9)), 137);
     }

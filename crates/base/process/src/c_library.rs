@@ -1,7 +1,7 @@
-//! Calls into the C library that the standard library does not offer. The only module of this crate
-//! with unsafe code.
+//! Wraps the calls into the C library that the standard library does not offer. This is the only
+//! module of this crate with unsafe code.
 //!
-//! Invariant: nothing here decides what the node allocates; its budgets do.
+//! Invariant: the node's memory budgets decide what the node allocates, and this module does not.
 
 use std::ffi::{CStr, CString};
 use std::{env, mem, ptr};
@@ -55,7 +55,7 @@ fn set_malloc_option(option: i32, value: i32) {
     }
 }
 
-/// Other C libraries have one heap for all.
+/// Does nothing, because other C libraries have one heap for all threads.
 #[cfg(not(target_env = "gnu"))]
 pub fn share_heaps() {}
 

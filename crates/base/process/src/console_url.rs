@@ -1,4 +1,4 @@
-//! The port and the URL of a web console.
+//! Reads the port of a web console, and prints the console's URL.
 //!
 //! Invariant: the access token is never printed to a log.
 
@@ -16,7 +16,6 @@ use crate::{control, platform, private_files};
 pub const DEFAULT_PORT: u16 = 9080;
 const ANNOUNCEMENT: &str = "the console is at ";
 
-/// The value of an option for the console's port.
 pub fn port(values: &Values, option: &str) -> Result<u16> {
     control::number(values, option, DEFAULT_PORT, 0..=u16::MAX)
 }
@@ -25,8 +24,8 @@ pub fn announcement(url: &str) -> String {
     format!("{ANNOUNCEMENT}{url}")
 }
 
-/// Takes the URL from the end of the lines with which a node in the background reports that it is
-/// ready.
+/// Splits the ready message of a node in the background into its text and the console's URL, which
+/// is at the end.
 pub(crate) fn split_announcement(text: &str) -> (&str, Option<&str>) {
     text.split_once(ANNOUNCEMENT).map_or((text, None), |(rest, url)| (rest, Some(url.trim_end())))
 }
@@ -59,7 +58,7 @@ fn print(url: &str, is_log: bool, out: &mut dyn Output) -> io::Result<()> {
     out.flush()
 }
 
-/// The directories for the file with the URL, the best first.
+/// Returns the candidate directories for the file with the URL, in order of preference.
 fn url_directories() -> impl Iterator<Item = PathBuf> {
     // A unit of systemd may have no other writable directory. The first state directory often is
     // a log directory.

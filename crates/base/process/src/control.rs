@@ -1,6 +1,6 @@
-//! The arguments that the commands on running nodes share.
+//! Defines the options that are shared by the commands that act on running nodes.
 //!
-//! Not the job of this module: which nodes are meant by them (`selection`).
+//! The module `selection` finds the nodes that these options select.
 
 use std::ops::RangeInclusive;
 
@@ -35,10 +35,10 @@ pub const OVERRIDE: OptionSpec = OptionSpec::optional(
     "Override a property of the file. Can be repeated.",
 );
 
-/// The value of an option that takes a number in `range`.
+/// Returns the value of a numeric option, or `default` if the option is absent.
 ///
 /// # Errors
-/// When it is no such number.
+/// Fails if the value is not a number in `range`.
 pub fn number(
     values: &Values,
     long: &str,

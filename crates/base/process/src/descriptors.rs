@@ -1,14 +1,14 @@
-//! Number of files and connections that the operating system lets the process have open.
+//! Raises the process's limit of open files, and divides that limit between files and connections.
 
 use std::num::NonZeroUsize;
 use std::os::fd::RawFd;
 
 use rustix::process::{Resource, getrlimit};
 
-/// Stands for no limit: more than a node needs, and a bounded table.
+/// The value that replaces an infinite limit. It exceeds a node's needs, but bounds the table.
 const UNLIMITED: u64 = 1 << 20;
 
-/// Raises the soft limit and returns it. A refusal leaves it.
+/// Raises the soft limit, and returns the resulting limit. A failure only causes a warning.
 pub fn raise_limit() -> u64 {
     if let Err(error) = net::descriptor_limit::raise() {
         tracing::warn!("raise the limit of open files: {error}");
@@ -29,7 +29,7 @@ pub fn reserve_table(limit: u64) {
     drop(rustix::io::fcntl_dupfd_cloexec(std::io::stderr(), highest));
 }
 
-/// So many are kept for everything else: listeners, locks, files that are open for a moment.
+/// The maximum number of descriptors that are reserved for listeners, locks and briefly open files.
 const RESERVE_MAX: u64 = 64;
 
 /// The division of the limit between the files that stay open and the connections.
@@ -40,8 +40,9 @@ pub struct Shares {
 }
 
 impl Shares {
-    /// Files get half of the limit, unless `max.connections` needs more than the other half and
-    /// leaves them a quarter. A larger value, such as the default, is not a request for room.
+    /// Gives files half of the limit. If `max.connections` needs more than the rest, files get
+    /// less, but at least a quarter. A value that would leave less, such as the default, is
+    /// ignored.
     pub fn new(limit: u64, connections_max: u32) -> Self {
         let reserve = (limit / 8).min(RESERVE_MAX);
         let left = (limit - reserve).saturating_sub(connections_max.into());

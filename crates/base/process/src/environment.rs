@@ -8,7 +8,6 @@ pub fn variables() -> Vec<(String, String)> {
     texts.collect()
 }
 
-/// The value of one of the [`variables`].
 pub fn variable<'a>(variables: &'a [(String, String)], name: &str) -> Option<&'a str> {
     variables.iter().find(|(each, _)| each == name).map(|(_, value)| value.as_str())
 }

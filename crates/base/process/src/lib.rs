@@ -1,5 +1,5 @@
-//! Sets up the process of a node, a Connect worker, a registry, a ZooKeeper server or a console, and
-//! lets commands find that process.
+//! Sets up the process of a node, a Connect worker, a registry, a ZooKeeper server or a console,
+//! and lets commands find that process.
 //!
 //! Each server publishes a [`statement`] about itself through [`presence`], and a command reads the
 //! statements with [`running`]. [`background`] starts a server that outlives the command.

@@ -1,4 +1,4 @@
-//! The refusal of a product that this build omits. The program's manifest lists the features.
+//! Builds the error for a product that this build omits. The program's manifest lists the features.
 
 use anyhow::{Error, anyhow};
 

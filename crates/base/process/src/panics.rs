@@ -7,7 +7,7 @@ use tracing::error;
 
 use crate::background::keep_errors;
 
-/// From now on a panic of any thread is printed and aborts the process.
+/// Installs a hook that prints the panic of any thread and then aborts the process.
 pub fn abort_at_panics() {
     let print = panic::take_hook();
     panic::set_hook(Box::new(move |information| {
@@ -27,7 +27,7 @@ mod tests {
     use std::os::unix::process::ExitStatusExt;
     use std::process::Command;
 
-    /// Set in the process that is to panic.
+    /// The variable that is set in the child process, which panics.
     const VARIABLE: &str = "KLAMM_TEST_PANICS";
 
     #[test]
@@ -38,7 +38,7 @@ mod tests {
             eprintln!("contained {}", protocol::panics::count());
             let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
             let task = runtime.spawn(async { panic!("this part is broken") });
-            // Only reached, and then succeeding, where the panic was caught.
+            // If the runtime catches the panic, the child exits normally and the test fails.
             let _ = runtime.block_on(task);
             return;
         }

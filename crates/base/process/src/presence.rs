@@ -1,11 +1,11 @@
-//! Lets a node be found: it keeps its statement in a file that its own user can read for as long as
-//! the process lives.
+//! Lets commands find a server. The server keeps its statement in a file that the server's user can
+//! read for as long as the process lives.
 //!
-//! Not the job of this module: the reading side (`running`), and where the file is (`platform`).
+//! The module `running` reads the statements, and `platform` decides where the file is.
 //!
 //! Invariants:
-//! - Lines are only ever added, each by one write; the last complete one holds.
-//! - The file is closed in whatever program the process may start.
+//! - Each change appends one line with a single write, and the last complete line is current.
+//! - A program that the process starts does not inherit the file.
 
 use std::fs::File;
 use std::io::Write;
@@ -20,29 +20,27 @@ use crate::statement::{
 };
 use crate::{environment, platform};
 
-/// The environment variable that keeps the nodes of one purpose apart from those of another: a
-/// command sees the nodes that have the same value, or like itself none.
+/// The environment variable that separates groups of nodes. A command finds only the nodes that
+/// have the same value as the command. If the command has no value, it finds the nodes without one.
 pub(crate) const SCOPE: &str = "KLAMM_SCOPE";
 
-/// The name of the process in `ps`, at most 15 bytes. Looking for it first saves looking into
-/// everything else that the user runs.
+/// The name of a node's process in `ps`, at most 15 bytes. Commands check the name first, so that
+/// they need not inspect the user's other processes.
 pub const PROCESS_NAME: &str = "klamm-server";
 
-/// The name of a Connect worker, which the commands on nodes therefore do not find.
+/// The process name of a Connect worker. It differs, so that the commands for nodes skip workers.
 pub const WORKER_PROCESS_NAME: &str = "klamm-connect";
 
-/// The name of a schema registry.
 pub const REGISTRY_PROCESS_NAME: &str = "klamm-registry";
 
-/// The name of a web console in the background.
+/// The process name of a web console that runs in the background.
 pub const CONSOLE_PROCESS_NAME: &str = "klamm-console";
 
-/// The name of a ZooKeeper server.
 pub const ZOOKEEPER_PROCESS_NAME: &str = "klamm-zookeeper";
 pub(crate) const ZOOKEEPER_TLS_LISTENER: &str = "SSL";
 
-/// The statement of this process. A node runs all the same where it cannot be made, and says so in
-/// its log.
+/// The published statement of this process. If the statement cannot be published, the server logs a
+/// warning and keeps running.
 #[derive(Debug)]
 pub struct Presence(Option<Published>);
 
@@ -53,7 +51,8 @@ struct Published {
 }
 
 impl Presence {
-    /// Lets `status` and `stop` find this process under `name`, in the phase of its start.
+    /// Publishes a statement in the phase `Starting`, so that `status` and `stop` find this process
+    /// under `name`.
     pub fn begin(name: &str, config_file: Option<&Path>, variables: &[(String, String)]) -> Self {
         let published = Published::begin(name, config_file, variables).inspect_err(|error| {
             tracing::warn!("`status` and `stop` will not find this process: {error:#}");
@@ -61,13 +60,12 @@ impl Presence {
         Self(published.ok())
     }
 
-    /// The configuration was read.
     pub fn publish_configuration(&mut self, node: NodeStatement) {
         self.change(|statement| statement.node = Some(node));
     }
 
-    /// The process serves. A registry or a worker names its address only if its cluster is on this
-    /// machine.
+    /// Publishes that the server is ready. A registry or a worker passes its address only if its
+    /// cluster is on this machine.
     pub fn publish_ready(&mut self, serving: Option<ServingStatement>) {
         self.change(|statement| {
             statement.phase = Phase::Ready;
@@ -75,7 +73,7 @@ impl Presence {
         });
     }
 
-    /// The ZooKeeper server has bound this client port.
+    /// Publishes the client port that a ZooKeeper server has bound.
     pub fn publish_client_port(&mut self, address: Address, uses_tls: bool) {
         let name = if uses_tls { ZOOKEEPER_TLS_LISTENER } else { "PLAINTEXT" }.to_owned();
         let listeners = vec![ListenerStatement { name, address, is_for_controllers: false }];
@@ -83,17 +81,15 @@ impl Presence {
         self.change(|statement| statement.serving = Some(serving));
     }
 
-    /// The condition of the node has changed.
     pub fn publish_condition(&mut self, condition: Condition) {
         self.change(|statement| statement.condition = Some(condition));
     }
 
-    /// The cluster has removed the node's broker.
+    /// Publishes that the cluster has removed the node's broker.
     pub fn publish_unregistered(&mut self) {
         self.change(|statement| statement.phase = Phase::Unregistered);
     }
 
-    /// The node stops.
     pub fn publish_stopping(&mut self) {
         self.change(|statement| statement.phase = Phase::Stopping);
     }
@@ -135,7 +131,7 @@ impl Published {
     }
 }
 
-/// The scope that these environment variables say.
+/// Returns the value of `KLAMM_SCOPE`, or an empty string if the variable is not set.
 pub fn scope(variables: &[(String, String)]) -> String {
     environment::variable(variables, SCOPE).unwrap_or_default().to_owned()
 }

@@ -10,7 +10,7 @@ use anyhow::{Context, Result};
 const FILE_MODE: u32 = 0o600;
 const FOLDER_MODE: u32 = 0o700;
 
-/// Creates a folder in an existing one.
+/// Creates a private folder. The parent folder must exist.
 pub fn create_folder(path: &Path) -> Result<()> {
     let created = DirBuilder::new().mode(FOLDER_MODE).create(path);
     created.with_context(|| format!("create {}", path.display()))
@@ -23,7 +23,7 @@ pub fn ensure_folder(path: &Path) -> io::Result<()> {
     DirBuilder::new().recursive(true).mode(FOLDER_MODE).create(path)
 }
 
-/// Closes an existing folder to other users.
+/// Removes the access of other users to an existing folder.
 pub fn restrict_folder(path: &Path) -> Result<()> {
     let restricted = fs::set_permissions(path, Permissions::from_mode(FOLDER_MODE));
     restricted.with_context(|| format!("restrict the permissions of {}", path.display()))

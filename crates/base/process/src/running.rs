@@ -1,9 +1,8 @@
-//! The nodes that run on this machine under this user.
+//! Finds the servers that this user runs on this machine. The module `selection` filters the nodes.
 //!
-//! Not the job of this module: which of them is meant (`selection`), and what is done to it.
-//!
-//! Invariant: a node here is held by a handle of its process, taken before anything was read, and
-//! the process was alive after that. So what was read is that process's.
+//! Invariant: a `RunningNode` holds a handle to its process. The handle is opened before the
+//! statement is read, and the process is still alive afterward, so the statement belongs to that
+//! process even if pids are reused.
 
 use std::ffi::OsString;
 use std::os::unix::ffi::OsStringExt;
@@ -23,7 +22,7 @@ use crate::platform::{self, Process};
 use crate::presence::{self, PROCESS_NAME};
 use crate::statement::{Phase, Statement};
 
-/// A node that runs, or has until just now.
+/// A node that was running when it was found.
 #[derive(Debug)]
 pub struct RunningNode {
     pub pid: Pid,
@@ -35,18 +34,18 @@ pub struct RunningNode {
 #[derive(Debug, PartialEq, Eq)]
 pub struct Invocation {
     pub program: PathBuf,
-    /// The name that the program was called by first.
+    /// The command line, beginning with the name by which the program was called.
     pub arguments: Vec<OsString>,
     pub variables: Vec<(OsString, OsString)>,
     pub directory: PathBuf,
-    /// Where its output goes if that is a file, or `/dev/null`.
+    /// The path of standard output, if that is a regular file or `/dev/null`.
     pub log_file: Option<PathBuf>,
 }
 
-/// All processes with this name in the scope of this process, by node id.
+/// Returns all processes that have this name and the scope of this process, ordered by node id.
 ///
 /// # Errors
-/// When the processes cannot be listed.
+/// Fails if the processes cannot be listed.
 pub fn find(process_name: &str) -> Result<Vec<RunningNode>> {
     let scope = presence::scope(&environment::variables());
     let mut found = Vec::new();
@@ -59,11 +58,11 @@ pub fn find(process_name: &str) -> Result<Vec<RunningNode>> {
     Ok(found)
 }
 
-/// Prints the text that says that a process is ready. In JSON, prints the status of a node, and for
-/// any other server the lines of the text with the pid.
+/// Prints the ready message `text`. For JSON output, prints the status of a node instead. For any
+/// other server, prints an object for each line of the text, with the pid.
 ///
 /// # Errors
-/// When it cannot be written.
+/// Fails if the output cannot be written.
 pub fn print_ready(pid: Pid, text: &str, out: &mut dyn Output) -> io::Result<()> {
     let node = match out.objects().is_some() {
         true => RunningNode::at(pid),
@@ -98,7 +97,8 @@ pub fn json_object(node: &RunningNode) -> Value {
 }
 
 impl RunningNode {
-    /// The node that this process is; none if it is not, is another user's, or has ended.
+    /// Returns the node with this pid, or `None` if the process is not a node, belongs to another
+    /// user, or has exited.
     pub fn at(pid: Pid) -> Option<Self> {
         Self::named(PROCESS_NAME, pid)
     }
@@ -113,7 +113,7 @@ impl RunningNode {
             statement.phase = Phase::Suspended;
         }
         let node = Self { pid, statement, process };
-        // It has ended if that can be waited for without waiting.
+        // A wait whose deadline is now checks for an exit without blocking.
         let has_ended = node.wait(Some(Instant::now())).ok()?;
         (!has_ended).then_some(node)
     }
@@ -124,21 +124,21 @@ impl RunningNode {
         serving.listeners.first().map(|it| format!("{}://{}", it.name, it.address))
     }
 
-    /// Sends a signal. There is no error if it has ended.
+    /// Sends a signal. Succeeds if the process has already exited.
     ///
     /// # Errors
-    /// When it may not be sent.
+    /// Fails if the signal cannot be sent, for example because permission is denied.
     pub fn signal(&self, signal: Signal) -> io::Result<()> {
         self.process.signal(signal)
     }
 
-    /// Asks it to stop, unless it does so already: asked twice, it would not stop in order. Wakes
-    /// it if it is suspended.
+    /// Sends SIGTERM unless the process is already stopping, because a second signal would cut the
+    /// clean shutdown short. Also resumes a suspended process.
     ///
     /// # Errors
-    /// When it may not be asked.
+    /// Fails if a signal cannot be sent.
     pub fn ask_to_stop(&self) -> io::Result<()> {
-        // It may have begun since it was found.
+        // The process may have begun to stop since it was found.
         let phase = statement(&self.process).map(|statement| statement.phase);
         match phase.unwrap_or(self.statement.phase) {
             Phase::Stopping => {}
@@ -149,18 +149,18 @@ impl RunningNode {
         self.signal(Signal::CONT)
     }
 
-    /// Waits until it has ended, or until the deadline if there is one; says whether it has.
+    /// Waits until the process exits or the deadline passes. Returns whether it has exited.
     ///
     /// # Errors
-    /// When the operating system does not say.
+    /// Fails if the operating system cannot report the state of the process.
     pub fn wait(&self, deadline: Option<Instant>) -> io::Result<bool> {
         self.process.wait(deadline)
     }
 
-    /// Arguments and environment that it was started with.
+    /// Returns the arguments and the environment with which the process was started.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// Fails if this information cannot be read.
     pub fn invocation(&self) -> io::Result<Invocation> {
         let variables = self.process.environment()?.into_iter().filter_map(|text| {
             let text = text.into_vec();
@@ -177,15 +177,15 @@ impl RunningNode {
         })
     }
 
-    /// Where it works.
+    /// Returns the working directory of the process.
     ///
     /// # Errors
-    /// When that cannot be read.
+    /// Fails if the operating system does not reveal the directory.
     pub fn working_directory(&self) -> io::Result<PathBuf> {
         self.process.working_directory()
     }
 
-    /// Where its output goes if that is a file, or `/dev/null`.
+    /// Returns the path of standard output, if that is a regular file or `/dev/null`.
     pub fn log_file(&self) -> Option<PathBuf> {
         let path = self.process.output()?;
         let kind = fs::metadata(&path).ok()?.file_type();
@@ -193,7 +193,7 @@ impl RunningNode {
         (kind.is_file() || is_null).then_some(path)
     }
 
-    /// Memory that no file stands behind, in bytes.
+    /// Returns the memory that is not backed by a file, in bytes.
     pub fn anonymous_bytes(&self) -> Option<u64> {
         self.process.anonymous_bytes()
     }

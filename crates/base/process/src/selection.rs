@@ -1,4 +1,4 @@
-//! Which of the nodes that run are meant. Every condition that is given has to hold.
+//! Selects running nodes by the options of a command. A node must meet all given conditions.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -11,21 +11,20 @@ use crate::presence::PROCESS_NAME;
 use crate::running::{self, RunningNode};
 use crate::statement::{NodeStatement, Statement};
 
-/// Conditions on a node.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Selection {
     node_id: Option<i32>,
-    /// In order.
+    /// The roles, sorted by name.
     roles: Option<Vec<String>>,
     config_file: Option<PathBuf>,
     log_dir: Option<PathBuf>,
 }
 
 impl Selection {
-    /// The conditions that the options say.
+    /// Reads the conditions from the options.
     ///
     /// # Errors
-    /// When a value makes no sense.
+    /// Fails if the node id or a role is invalid.
     pub fn of(values: &Values) -> Result<Self> {
         let node_id = values.last(NODE_ID.long);
         let node_id = node_id.map(|text| {
@@ -41,10 +40,10 @@ impl Selection {
         })
     }
 
-    /// The nodes that run and are meant.
+    /// Returns the running nodes that meet the conditions.
     ///
     /// # Errors
-    /// When it cannot be seen what runs.
+    /// Fails if the processes cannot be listed.
     pub fn find(&self) -> Result<Vec<RunningNode>> {
         let mut nodes = running::find(PROCESS_NAME)?;
         nodes.retain(|node| self.means(&node.statement));
@@ -70,7 +69,7 @@ fn has_directory(node: &NodeStatement, path: &Path) -> bool {
     all.any(|each| real(each) == path)
 }
 
-/// The roles of a list, in order.
+/// Parses a comma-separated list of roles, and sorts the roles.
 fn roles(text: &str) -> Result<Vec<String>> {
     let mut roles: Vec<_> = text.split(',').map(|role| role.trim().to_owned()).collect();
     roles.sort();
@@ -82,7 +81,7 @@ fn roles(text: &str) -> Result<Vec<String>> {
     Ok(roles)
 }
 
-/// The path without links, as far as it exists.
+/// Returns the absolute path, with symbolic links resolved if the path exists.
 pub fn real(path: &Path) -> PathBuf {
     let found = fs::canonicalize(path).or_else(|_| std::path::absolute(path));
     found.unwrap_or_else(|_| path.to_owned())

@@ -1,4 +1,4 @@
-//! Whether standard output is a log, which must get no secret.
+//! Detects whether standard output is a log, because secrets must not be printed to a log.
 
 use std::fs::{self, File, Metadata};
 use std::io::{self, IsTerminal};

@@ -16,8 +16,8 @@ pub struct Statement {
     pub phase: Phase,
     /// The value of `KLAMM_SCOPE`. A command finds only the servers that have its own scope.
     pub scope: String,
-    /// The start time of the process, in a unit of the operating system. It tells the process from
-    /// an earlier process with the same pid.
+    /// The start time of the process, in a unit of the operating system. The time distinguishes the
+    /// process from an earlier process with the same pid.
     pub begin_ticks: u64,
     /// The start time of the process, in milliseconds since 1970.
     pub started_ms: u64,
@@ -114,7 +114,7 @@ impl Statement {
     pub fn of_line(line: &str) -> Option<Self> {
         let value: Value = serde_json::from_str(line).ok()?;
         let statement = Self::deserialize(&value).ok()?;
-        // Serde takes a malformed part for an absent one.
+        // Serde treats a malformed flattened field as absent.
         let is_whole = value["nodeId"].is_null() == statement.node.is_none()
             && value["clusterId"].is_null() == statement.serving.is_none();
         is_whole.then_some(statement)
@@ -156,7 +156,7 @@ impl fmt::Display for Phase {
     }
 }
 
-/// As in `advertised.listeners`.
+/// Formats the listener as in `advertised.listeners`.
 impl fmt::Display for ListenerStatement {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(formatter, "{}://{}", self.name, self.address)

@@ -31,7 +31,7 @@ impl RunningZooKeeper {
         self.0.statement.config_file.as_deref().is_some_and(|own| resolve(own) == resolve(file))
     }
 
-    /// A client port and whether it uses TLS, once it is bound.
+    /// Returns the client port and whether it uses TLS, or `None` until the port is bound.
     pub fn client_port(&self) -> Option<(Address, bool)> {
         let listener = self.0.statement.serving.as_ref()?.listeners.first()?;
         Some((listener.address.clone(), listener.name == ZOOKEEPER_TLS_LISTENER))

@@ -5,7 +5,6 @@ pub(crate) mod worker;
 
 use connect::api::Plugins;
 
-/// The plugins that are built into this program.
 pub(crate) fn plugins() -> Plugins {
     connect::plugins_with(connect_postgres_sink::plugins())
         .with(connect_postgres_source::plugins())

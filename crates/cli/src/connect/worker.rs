@@ -1,4 +1,4 @@
-//! `klamm connect start`, `connect-distributed` and `connect-standalone`: a worker as a process.
+//! Runs a Connect worker for `klamm connect start`, `connect-distributed` and `connect-standalone`.
 
 use std::convert::Infallible;
 use std::io::{self, Write};
@@ -196,7 +196,7 @@ async fn serve(
     result
 }
 
-/// Keeps the starter waiting during the startup, so that it reports a failure.
+/// Runs the worker. The starter waits until the startup ends, so that it can report a failure.
 async fn run_worker(
     worker: &mut Worker,
     servers: &str,

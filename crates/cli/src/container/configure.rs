@@ -1,5 +1,5 @@
-//! `klamm container configure`: the configuration as a file, for the start scripts that edit
-//! cp-kafka's `/etc/kafka/kafka.properties` or pass it to `kafka-storage`.
+//! `klamm container configure` writes the node's configuration to a file, for start scripts that
+//! edit cp-kafka's `/etc/kafka/kafka.properties` or pass that file to `kafka-storage`.
 
 use std::fs::File;
 use std::io::Write;

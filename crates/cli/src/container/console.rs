@@ -13,13 +13,13 @@ use anyhow::{Context, Result};
 use container::ConsolePlan;
 use process::private_files;
 
-/// Has the `HOST:PORT` at which the health check reaches the console.
+/// The file with the `HOST:PORT` at which the health check reaches the console.
 const ADDRESS_FILE: &str = "address";
 
 /// Replaces this process with the console.
 pub(super) fn exec(plan: &ConsolePlan, variables: Vec<(String, String)>) -> Result<Infallible> {
     let directory = directory();
-    // It remains from the container's previous start. If it is another user's, the creation fails.
+    // A previous start may have left the directory. If another user owns it, the creation fails.
     let _ = fs::remove_dir_all(&directory);
     private_files::create_folder(&directory)?;
     let write = |name: &str, text: &str| {
@@ -35,11 +35,11 @@ pub(super) fn exec(plan: &ConsolePlan, variables: Vec<(String, String)>) -> Resu
     Err(command.exec()).context("start console")
 }
 
-/// Whether [`exec`] has started a console. A restart would not help one whose cluster is down, so
-/// an open port is enough.
+/// Returns whether [`exec`] has started a console. An open port counts as healthy, because a
+/// restart would not help a console whose cluster is down.
 ///
 /// # Errors
-/// When its port is closed.
+/// Fails if the console's port is closed.
 pub(super) fn require_listening() -> Result<bool> {
     let address = match fs::read_to_string(directory().join(ADDRESS_FILE)) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(false),

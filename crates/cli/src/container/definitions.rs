@@ -1,4 +1,4 @@
-//! Creates what the file of `KLAMM_APPLY_FILE` has and the cluster lacks, in the background.
+//! Creates the definitions of `KLAMM_APPLY_FILE` that the cluster lacks, in the background.
 //!
 //! Invariants:
 //! - Nothing that exists is changed or deleted, because a restart must not undo what an operator

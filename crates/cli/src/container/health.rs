@@ -1,4 +1,4 @@
-//! `klamm container health`. It inspects the processes that run, so it needs no credentials and
+//! `klamm container health` inspects the running processes, so the check needs no credentials and
 //! also works with a custom command.
 //!
 //! Invariant: the exit code is 0 or 1, because Docker reserves the others.
@@ -39,7 +39,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     }
     let has_server =
         ready_count + zookeepers.len() > 0 || is_console() || console::require_listening()?;
-    ensure!(has_server || !asks_for_server(), "no server is running");
+    ensure!(has_server || !expects_server(), "no server is running");
     writeln!(out, "ready")?;
     Ok(ExitCode::SUCCESS)
 }
@@ -51,7 +51,7 @@ fn is_console() -> bool {
     pairs.any(|pair| pair[0].as_encoded_bytes().ends_with(b"klamm") && pair[1] == "console")
 }
 
-fn asks_for_server() -> bool {
+fn expects_server() -> bool {
     let arguments = platform::arguments(Pid::INIT).unwrap_or_default();
     let arguments = Vec::from_iter(arguments.iter().map(|it| it.to_string_lossy().into_owned()));
     container::asks_for_server(&arguments, &environment::variables(), &RealMachine)

@@ -1,8 +1,8 @@
 //! The duties of process 1, which runs the server as its child.
 //!
-//! The kernel drops the signals for which process 1 has no handler, and makes it the parent of all
-//! orphans, such as those of health checks. The server cannot reap them itself without taking the
-//! exit statuses of its own children.
+//! The kernel drops the signals for which process 1 has no handler, and makes process 1 the parent
+//! of all orphans, such as those of health checks. The server cannot reap the orphans itself
+//! without also consuming the exit statuses of its own children.
 
 use std::env;
 use std::os::unix::process::CommandExt;

@@ -18,7 +18,7 @@ pub(super) fn start_creation(mut topics: Vec<NewTopic>, own: OwnNode) {
     });
 }
 
-/// Leaves in `topics` those to retry, and fails if there are any.
+/// Creates the topics. Leaves the topics that need a retry in `topics`, and fails if there are any.
 fn create(topics: &mut Vec<NewTopic>, own: &OwnNode) -> Result<()> {
     let builder = own.cluster()?;
     let outcomes = process::runtime::run(async {

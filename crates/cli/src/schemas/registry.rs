@@ -1,4 +1,4 @@
-//! `klamm schema-registry start` and `schema-registry-start`: a registry as a process.
+//! Runs a schema registry for `klamm schema-registry start` and `schema-registry-start`.
 
 use std::process::ExitCode;
 use std::sync::Arc;
@@ -164,7 +164,7 @@ async fn serve(
         Err(signal) => return Ok(signal),
     };
     let ready = format!("the schema registry is listening at {}", server.url());
-    // Scripts wait for the words of Confluent's registry.
+    // Scripts wait for this message, which Confluent's registry prints.
     tracing::info!("Server started, listening for requests... {ready}");
     presence.publish_ready(local::service_statement(server.url(), servers));
     process::notify_systemd(&[NotifyState::Ready, NotifyState::Status(&ready)]);

@@ -1,4 +1,4 @@
-//! The groups in which the help and the manual list the commands, the everyday ones first.
+//! The groups in which the help and the manual list the commands. Everyday commands come first.
 //!
 //! Invariant: each command is under exactly one heading.
 
@@ -7,7 +7,7 @@ use super::commands::{self, Command};
 /// A group of commands.
 pub(super) struct Heading {
     pub(super) title: &'static str,
-    /// The names of its commands. A final `*` matches any rest of a name.
+    /// The names of the group's commands. A final `*` matches any suffix.
     names: &'static [&'static str],
 }
 
@@ -89,7 +89,7 @@ pub(super) const HEADINGS: &[Heading] = &[
 ];
 
 impl Heading {
-    /// The commands, in the order of their names here.
+    /// Returns the commands in the order of `names`.
     pub(super) fn commands(&self) -> impl Iterator<Item = &'static Command> {
         self.names.iter().copied().flat_map(named)
     }

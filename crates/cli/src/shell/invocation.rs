@@ -1,6 +1,5 @@
-//! An invocation of the program: finds the command, runs it and reports its failure.
-//!
-//! Not the job of this module: which commands there are (`commands`).
+//! Handles an invocation of the program: finds the command in the table of the module `commands`,
+//! runs the command, and reports its failure.
 
 use std::ffi::OsString;
 use std::io::{self, IsTerminal, Stdout, Write};
@@ -20,14 +19,13 @@ use crate::shell::headings::HEADINGS;
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};
 use crate::shell::run_class;
 
-/// Prefixes of the names of Apache Kafka's tools. A link with such a name is meant to be one of
-/// them.
+/// Prefixes of the names of Apache Kafka's tools. A link with such a prefix must name a tool.
 const TOOL_PREFIXES: [&str; 3] = ["kafka-", "connect-", "zookeeper-"];
 
 /// The result of reading the program's arguments.
 enum Request {
     Command(&'static Command, Call, Format),
-    /// The call asks the command for its help.
+    /// `klamm help COMMAND`, which calls the command with `--help`.
     HelpOf(&'static Command, Call, Format),
     Version,
     /// The text of the help for the program, or for a group of commands.
@@ -36,7 +34,8 @@ enum Request {
     Nothing,
 }
 
-/// Runs the command that the arguments name, the name of the program first. A failure is printed.
+/// Runs the command that the arguments name, and prints any failure. The first argument is the name
+/// of the program.
 pub(crate) fn run(arguments: Vec<OsString>) -> ExitCode {
     match execute(arguments) {
         Ok(code) => code,
@@ -55,7 +54,7 @@ pub(crate) fn run(arguments: Vec<OsString>) -> ExitCode {
     }
 }
 
-/// Standard output; its errors say that output could not be written.
+/// Standard output, with errors whose messages say that the output could not be written.
 struct StandardOutput {
     out: Stdout,
     is_terminal: bool,
@@ -86,7 +85,7 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
     let Ok(arguments) = arguments else {
         bail!("read arguments: one is not valid UTF-8");
     };
-    // Not locked: a node writes its log there too, from other threads.
+    // Standard output is not locked, because a node also writes its log there from other threads.
     let out = io::stdout();
     let is_terminal = out.is_terminal();
     let mut out = StandardOutput { out, is_terminal };
@@ -95,7 +94,7 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
             let mut out = format.output(out);
             match (command.run)(&call, &mut *out) {
                 Ok(_) => {}
-                // Kafka's tools complain of being asked for help.
+                // Kafka's tools return their help as a usage error.
                 Err(error) => match error.downcast_ref().and_then(UsageError::help) {
                     Some(help) => writeln!(out, "{}", help.trim_end())?,
                     None => return Err(error),
@@ -122,7 +121,7 @@ fn execute(arguments: Vec<OsString>) -> Result<ExitCode> {
             if let Ok(ExitCode::SUCCESS) = outcome {
                 flushed?;
             }
-            // A failure has been reported already.
+            // If the command has failed, its failure takes precedence over an error of the flush.
             return outcome;
         }
         Request::Version => writeln!(out, "{PROGRAM} {}", env!("CARGO_PKG_VERSION"))?,
@@ -218,8 +217,8 @@ fn is_profile(argument: &str) -> bool {
     argument.split('=').next() == Some("--profile")
 }
 
-/// Moves `--profile` behind the words of the command. An alias such as `klamm --profile prod` has
-/// the option before them.
+/// Moves `--profile` after the words of the command. A shell alias such as `klamm --profile prod`
+/// puts the option before those words.
 fn with_profile_after_command(arguments: &[String]) -> Vec<String> {
     let mut moved = arguments.to_vec();
     if let Some(at) = arguments.iter().take(2).position(|argument| is_profile(argument)) {
@@ -238,8 +237,8 @@ fn is_misspelled_action(command: &Command, arguments: &[String]) -> bool {
         && !arguments.iter().any(|it| it.starts_with("--") && !it.starts_with("--profile"))
 }
 
-/// A suggestion for the end of a complaint: the command that is spelled almost so, or else those
-/// that have the first word, such as `produce`, in their names.
+/// Returns a suggestion to append to an error message. The suggestion is the command with a similar
+/// spelling, or else the commands whose names contain the first typed word, such as `produce`.
 fn guess(typed: &str) -> String {
     let names = || commands::all().map(|command| command.words.join(" "));
     let word = typed.split(' ').next().unwrap_or_default();
@@ -250,7 +249,7 @@ fn guess(typed: &str) -> String {
     let with_word: Vec<_> = names().filter(|it| has_word(it) && !is_variant(it)).collect();
     let names =
         match nearest(typed, names()).or_else(|| nearest(word, names()).filter(|it| it != word)) {
-            // `consume` is no misspelling of `console`.
+            // `consume` is not a misspelling of `console`.
             Some(command) if with_word.is_empty() || with_word.contains(&command) => vec![command],
             _ => with_word,
         };
@@ -335,7 +334,7 @@ fn is_broken_pipe(error: &anyhow::Error) -> bool {
 }
 
 impl Request {
-    /// The call of a command by the name `program`.
+    /// Builds the request to run a command under the name `program`.
     fn of(command: &'static Command, program: String, arguments: &[String]) -> Result<Self> {
         let mut arguments = arguments.to_vec();
         let format = Format::take_from(&mut arguments).with_context(|| program.clone())?;
@@ -428,7 +427,7 @@ mod tests {
     }
 
     #[test]
-    fn scripts_that_start_zookeeper_go_on() {
+    fn scripts_that_start_zookeeper_keep_running() {
         for line in [
             "bin/zookeeper-server-start.sh config/zookeeper.properties",
             "zookeeper-server-stop",

@@ -1,13 +1,13 @@
-//! Pointers for the tools of Apache Kafka that Klamm does not have, and that tutorials use.
+//! Advice for the tools of Apache Kafka that tutorials use and that Klamm does not have.
 
-/// Tools of older releases of Kafka that scripts call before they start a broker and after it.
+/// Tools of older Kafka releases, which scripts call before a broker starts and after it stops.
 pub(super) const ZOOKEEPER_TOOLS: [&str; 2] = ["zookeeper-server-start", "zookeeper-server-stop"];
 
 pub(super) const WITHOUT_ZOOKEEPER: &str = "ZooKeeper is not needed: nodes keep the metadata of \
     the cluster themselves. `klamm server start` starts one. If another application needs \
     ZooKeeper, run `klamm zookeeper start`.";
 
-/// The pointer for a tool or command of this name, with or without the prefix `kafka-`.
+/// Returns the advice for a tool or command of this name, with or without the prefix `kafka-`.
 pub(super) fn pointer(name: &str) -> Option<String> {
     let name = name.strip_prefix("kafka-").unwrap_or(name);
     Some(match name.split('-').next()? {

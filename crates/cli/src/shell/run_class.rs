@@ -1,7 +1,7 @@
 //! `kafka-run-class`: finds the tool for a class of Apache Kafka.
 //!
-//! Older tutorials call tools in this way, so it also takes the packages and options of older
-//! releases.
+//! Older tutorials call tools in this way, so this module also accepts the packages and options of
+//! older releases.
 
 use anyhow::{Context, Result, bail};
 
@@ -10,7 +10,7 @@ use super::commands::APACHE_ZOOKEEPER_SHELL;
 pub(super) const TOOL: &str = "kafka-run-class";
 
 const USAGE: &str = "usage: kafka-run-class [-daemon] [-name NAME] [-loggc] CLASS [ARGUMENT]...";
-/// Most classes have moved between the packages below these.
+/// The accepted package prefixes. Most classes have moved between the packages below them.
 const PACKAGES: [&str; 3] = ["kafka.", "org.apache.kafka.", "org.apache.zookeeper."];
 /// Classes without their packages, and their tools.
 const CLASSES: &[(&str, &str)] = &[
@@ -68,7 +68,7 @@ const IGNORED: [(&str, bool); 5] = [
     ("--offsets", true),
     ("--threads", true),
 ];
-/// The tools in which one of those is a current option.
+/// The tools in which one of the `IGNORED` options is still valid.
 const CURRENT: [(&str, &str); 4] = [
     ("kafka-consumer-groups", "--offsets"),
     ("kafka-share-consumer-perf-test", "--threads"),

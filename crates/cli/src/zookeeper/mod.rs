@@ -1,6 +1,6 @@
-//! `klamm zookeeper`: a ZooKeeper server as a process, and the commands that control it.
+//! `klamm zookeeper` runs a ZooKeeper server as a process, and controls that process.
 //!
-//! Not the job of this module: the server and the meaning of its keys (the crate `zookeeper`).
+//! The crate `zookeeper` implements the server and defines its configuration keys.
 
 mod configuration;
 pub(crate) mod export;

@@ -58,7 +58,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     match verb {
         "start" => return script.start(out),
         "start-foreground" => {
-            // Again, with the variables of `zookeeper-env.sh` and `java.env`.
+            // The property is applied again, because `zookeeper-env.sh` or `java.env` may set it.
             crate::apply_krb5_property(&script.configuration.variables);
             return start::run_server(&script.configuration, starter, out);
         }
@@ -101,7 +101,7 @@ impl Script {
         launched.map(|_| ExitCode::from(u8::from(!has_started)))
     }
 
-    /// Returns false if the server has failed, and has printed the reason.
+    /// Returns false if the server has failed to start. The reason has then been printed.
     fn launch(&self) -> Result<bool> {
         let pid_file = self.pid_file()?;
         let directory = self.configuration.variable("ZOO_LOG_DIR").map(PathBuf::from);
@@ -126,8 +126,9 @@ impl Script {
     fn stop(&self, out: &mut dyn Output) -> Result<()> {
         let (recorded, file) = (self.recorded_pid(), self.configuration.file.as_deref());
         let mut servers = RunningZooKeeper::find()?;
-        servers
-            .retain(|it| Some(it.pid()) == recorded || file.is_some_and(|file| it.has_file(file)));
+        servers.retain(|server| {
+            Some(server.pid()) == recorded || file.is_some_and(|file| server.has_file(file))
+        });
         if let Some(pid) = recorded.filter(|_| servers.is_empty()) {
             bail!("stop process {pid}: it is not Klamm, or belongs to another user");
         }
@@ -158,7 +159,7 @@ impl Script {
         fields.map(|_| ExitCode::SUCCESS)
     }
 
-    /// The pid in the pid file, if a server of either kind may still have it.
+    /// Returns the pid in the pid file, if that process is a server of Klamm or Apache ZooKeeper.
     fn recorded_pid(&self) -> Option<i32> {
         let number = fs::read_to_string(self.pid_file().ok()?).ok()?.trim().parse().ok();
         let pid = Pid::from_raw(number.filter(|number| *number > 0)?)?;

@@ -1,6 +1,6 @@
-//! `klamm zookeeper start`: a server from its start to its stop, as a process.
+//! `klamm zookeeper start` runs a ZooKeeper server in this process, from its start to its stop.
 //!
-//! Requests are handled on one thread, so none is handed between threads. Snapshots and large
+//! One thread handles all requests, so no request moves between threads. Snapshots and large
 //! reports use a second runtime.
 
 use std::hash::{BuildHasher, RandomState};
@@ -67,7 +67,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     run_server(&configuration, starter, out)
 }
 
-/// Runs a server as without arguments, but with these environment variables.
+/// Runs a server as `klamm zookeeper start` does without arguments, but with these variables.
 pub(crate) fn run_with_variables(
     variables: Vec<(String, String)>,
     out: &mut dyn Output,

@@ -1,4 +1,4 @@
-//! `klamm zookeeper status`. It sends `srvr`, so it also works with Apache ZooKeeper.
+//! `klamm zookeeper status` sends the command `srvr`, so it also works with Apache ZooKeeper.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;

@@ -1,4 +1,4 @@
-//! `klamm zookeeper stop`. It does not read `zoo.cfg`, so it also works after a faulty edit.
+//! `klamm zookeeper stop` does not read `zoo.cfg`, so it also works after a faulty edit.
 
 use std::process::ExitCode;
 

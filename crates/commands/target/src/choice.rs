@@ -45,7 +45,7 @@ impl Target {
     /// The cluster that the options and the defaults select.
     ///
     /// # Errors
-    /// When a profile or a file cannot be read, or two sources disagree.
+    /// Fails if a profile or a file cannot be read, or two sources disagree.
     pub fn choose(values: &Values) -> Result<Self> {
         let path = values.last(CLIENT_FILE.long);
         let file = path.map(|path| Ok::<_, anyhow::Error>((path, cluster::file(path)?)));
@@ -68,8 +68,8 @@ impl Target {
                 ),
                 (Some(_), None) => {}
                 (None, given) => {
-                    // The variable may be left over from work on another cluster than the
-                    // profile's.
+                    // A profile ignores the variable, which may be left over from work on another
+                    // cluster.
                     let variable = service.variable("URL").filter(|_| source == Source::Addresses);
                     add_service(&mut profile, service, given.or(variable).or(local_url));
                 }
@@ -128,7 +128,8 @@ fn select(
     Ok((own, Source::Addresses))
 }
 
-/// Adds a service that the source lacks. It gets the credentials of its variable, not the source's.
+/// Adds a service that the target's source does not name. The service gets the credentials of its
+/// environment variable, never those of the source.
 fn add_service(profile: &mut Profile, service: Service, url: Option<String>) {
     let Some(url) = url else { return };
     profile.settings.retain(|key, _| Service::of_key(key) != Some(service));

@@ -26,7 +26,7 @@ pub use absent::LOCAL_CLUSTER;
 pub use new_topic::warn_if_topic_is_missing;
 pub use quorum_warning::is_quorum_missing;
 
-/// The client id of tools for which Kafka's admin client makes one up.
+/// The client id of the tools for which Kafka's admin client generates an id.
 pub const ADMIN_CLIENT_ID: &str = "adminclient-1";
 
 /// Creates a consumer with Kafka's defaults. It warns on standard error when it loses a position.
@@ -54,7 +54,7 @@ pub fn share_consumer(
 /// References to providers (`config.providers`) are resolved.
 ///
 /// # Errors
-/// When the file cannot be read, a pair is none, or a value cannot be found where it stands.
+/// Fails if the file cannot be read, a pair has no `=`, or a provider cannot supply a value.
 pub fn properties<'a>(
     path: Option<&str>,
     pairs: impl Iterator<Item = &'a str>,
@@ -80,7 +80,7 @@ pub fn with_values_of_providers(
     mut values: BTreeMap<String, String>,
 ) -> Result<BTreeMap<String, String>> {
     resolve(&mut values, &environment::variables())?;
-    // Clients have no such properties.
+    // A client would report the providers' own properties as unknown.
     values.retain(|name, _| !name.starts_with("config.providers"));
     Ok(values)
 }
@@ -88,7 +88,7 @@ pub fn with_values_of_providers(
 /// Reads a properties file.
 ///
 /// # Errors
-/// When it cannot be read, or is none.
+/// Fails if the file cannot be read or parsed.
 pub fn file(path: &str) -> Result<BTreeMap<String, String>> {
     let bytes = fs::read(path).with_context(|| format!("read {path}"))?;
     parse_properties(&bytes).with_context(|| format!("read {path}"))
@@ -98,8 +98,8 @@ pub fn file(path: &str) -> Result<BTreeMap<String, String>> {
 /// active controller.
 ///
 /// # Errors
-/// When a property is invalid, no bootstrap server responds, they are controllers, or the
-/// cluster is not that of the profile.
+/// Fails if a property is invalid, no bootstrap server responds, the servers are controllers, or
+/// the cluster is not the profile's cluster.
 pub async fn connect(target: &Target) -> Result<Cluster> {
     let cluster = target.connect_quietly().await?;
     cluster.on_wrong_advertised_address(|warning| warn(format_args!("{warning}")));
@@ -111,7 +111,7 @@ pub async fn connect(target: &Target) -> Result<Cluster> {
 /// `deadline`.
 ///
 /// # Errors
-/// As [`connect`]; a retriable error only at the deadline.
+/// Fails as [`connect`] does, but returns a retriable error only at the deadline.
 pub async fn connect_until(target: &Target, deadline: Option<Instant>) -> Result<Cluster> {
     retry_until(target.servers(), deadline, || connect(target)).await
 }
@@ -148,7 +148,7 @@ impl FirstCall {
 /// timeout of the call. Warns of unknown properties, and of brokers without an active controller.
 ///
 /// # Errors
-/// When a property is invalid, the nodes have the other role, or none responds in time.
+/// Fails if a property is invalid, the nodes have the other role, or no node responds in time.
 pub async fn admin(target: &Target, first: FirstCall) -> Result<Admin> {
     let (servers, properties) = (target.servers(), &target.properties);
     let timeout = api_timeout(properties)?;
@@ -175,7 +175,7 @@ pub async fn admin(target: &Target, first: FirstCall) -> Result<Admin> {
 /// Like [`admin`], for calls that need the active controller.
 ///
 /// # Errors
-/// Also when the tool is connected to controllers and none of them is active.
+/// Also fails if the tool is connected to controllers and none of them is active.
 pub async fn admin_with_controller(target: &Target, first: FirstCall) -> Result<Admin> {
     let admin = admin(target, first).await?;
     if admin.cluster().is_controllers() && admin.cluster().metadata().controller_id().is_none() {
@@ -231,13 +231,13 @@ fn with_tls_advice(error: anyhow::Error) -> anyhow::Error {
 /// The backoff of Kafka's clients between attempts to connect.
 const RECONNECT_BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
 
-/// Whether a failure may be temporary: no node answers, or not yet.
+/// Whether a failure may be temporary, for example because no node responds yet.
 pub fn is_retriable(error: &anyhow::Error) -> bool {
     error.downcast_ref().is_some_and(client::Error::is_retriable)
 }
 
-/// Warns of properties that nothing has read, so that they are unknown. Their values may be
-/// passwords and are not printed.
+/// Warns about the properties that no client has read, which are therefore unknown. The values are
+/// not printed, because they may be passwords.
 pub fn warn_of_unknown(properties: &Properties) {
     for name in properties.unread() {
         warn(format_args!("unknown property {name}{}", librdkafka_hint(name).unwrap_or_default()));

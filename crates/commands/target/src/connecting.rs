@@ -18,7 +18,7 @@ impl Target {
     /// Makes one attempt to connect to the brokers, and prints no warnings.
     ///
     /// # Errors
-    /// When there is no address, no broker responds, or the cluster is not that of the profile.
+    /// Fails if there is no address, no broker responds, or the cluster is not the profile's.
     pub async fn connect_quietly(&self) -> Result<Cluster> {
         let servers =
             self.servers.as_deref().with_context(|| missing_option("bootstrap-server"))?;
@@ -31,7 +31,7 @@ impl Target {
     /// connections. If no broker responds, the server waits and explains that itself.
     ///
     /// # Errors
-    /// When the cluster is not that of the profile.
+    /// Fails if the cluster is not the profile's cluster.
     pub fn check_cluster(&self) -> Result<()> {
         let Some(profile) = self.profile() else { return Ok(()) };
         runtime::run(async {
@@ -46,7 +46,7 @@ impl Target {
     /// Connects to the brokers for a short command.
     ///
     /// # Errors
-    /// When no broker responds in time, or the cluster is not that of the profile.
+    /// Fails if no broker responds in time, or the cluster is not the profile's cluster.
     pub async fn connect(&self) -> Result<Cluster> {
         match cluster::connect_until(self, Some(Instant::now() + CONNECT_TIMEOUT)).await {
             Err(error) if cluster::is_retriable(&error) => {
@@ -56,7 +56,7 @@ impl Target {
         }
     }
 
-    /// As [`Self::connect`], with another client id than that of the settings.
+    /// Like [`Self::connect`], but `client_id` replaces the client id of the settings.
     ///
     /// # Errors
     /// As [`Self::connect`].
@@ -66,7 +66,7 @@ impl Target {
         target.connect().await
     }
 
-    /// An admin client of the cluster.
+    /// Connects, and returns an admin client for the cluster.
     ///
     /// # Errors
     /// As [`Self::connect`].

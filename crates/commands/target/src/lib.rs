@@ -57,23 +57,23 @@ enum Source {
 }
 
 impl Target {
-    /// Names the cluster before a change that deletes or rewinds. If the user has not named the
-    /// profile, this asks first.
+    /// Prints the cluster's name before a change that deletes data or rewinds offsets. If the
+    /// profile is only a default, also prompts the user for confirmation.
     ///
     /// # Errors
-    /// When the answer is not yes, or nobody can be asked and `--yes` is missing.
+    /// Fails if the user declines, or if the session is not interactive and `--yes` is missing.
     pub fn confirm(&self, change: &str) -> Result<()> {
         let (name, profile) = (self.name(), &self.profile.name);
-        let must_ask = self.source == Source::DefaultProfile && !self.is_confirmed;
+        let must_prompt = self.source == Source::DefaultProfile && !self.is_confirmed;
         ensure!(
-            !must_ask || terminal::is_interactive(),
+            !must_prompt || terminal::is_interactive(),
             "this would {change} in {name}; pass --profile {profile} or --yes to confirm"
         );
         terminal::complain(&format!("About to {change} in {name}."), &name, Style::Warning);
-        if must_ask { terminal::ask_to_continue() } else { Ok(()) }
+        if must_prompt { terminal::ask_to_continue() } else { Ok(()) }
     }
 
-    /// The cluster in a message.
+    /// Describes the cluster for a message.
     pub fn name(&self) -> String {
         let Self { profile, .. } = self;
         match self.source {

@@ -26,7 +26,7 @@ pub const SERVERS_OPTION: OptionSpec = OptionSpec {
 /// A running broker.
 #[derive(Debug, Clone)]
 pub struct LocalBroker {
-    /// Such as `node 1`.
+    /// The name for messages, such as `node 1`.
     pub name: String,
     pub cluster_id: String,
     /// The advertised addresses of its listeners for clients, in the order of the configuration.
@@ -60,7 +60,7 @@ fn brokers() -> Vec<LocalBroker> {
 /// The local brokers, as a value of `bootstrap.servers`.
 ///
 /// # Errors
-/// When they belong to several clusters.
+/// Fails if the brokers belong to several clusters.
 pub fn servers() -> Result<Option<String>> {
     let mut clusters = BTreeMap::<_, Vec<_>>::new();
     for broker in brokers() {
@@ -82,12 +82,12 @@ pub fn cluster_id(servers: &str) -> Option<String> {
 
 /// A local broker that a list of servers names.
 pub fn broker(servers: &str) -> Option<LocalBroker> {
-    // Without brokers, no name needs to be resolved.
+    // If no broker is running, the lazy cell avoids resolving the host names.
     let ports = LazyCell::new(|| local_ports(servers));
     brokers().into_iter().find(|broker| broker.has_any(&ports))
 }
 
-/// Names the running brokers, if the servers are on this machine but none of them is one of those.
+/// Lists the local brokers, if `servers` names this machine but none of those brokers.
 pub fn running_elsewhere(servers: &str) -> Option<String> {
     let brokers = Some(brokers()).filter(|brokers| !brokers.is_empty())?;
     describe_others(&brokers, &local_ports(servers))
@@ -117,7 +117,7 @@ pub(super) fn local_ports(servers: &str) -> Vec<u16> {
     addresses.flatten().filter(|it| is_own(it.ip())).map(|it| it.port()).collect()
 }
 
-/// Whether the address belongs to this machine: others cannot be bound.
+/// Whether the address belongs to this machine. A socket can be bound only to such an address.
 fn is_own(address: IpAddr) -> bool {
     address.is_loopback() || UdpSocket::bind((address, 0)).is_ok()
 }
@@ -140,7 +140,7 @@ mod tests {
     fn addresses_of_this_machine_are_known() {
         assert_eq!(local_ports("127.0.0.1:1"), [1]);
         assert_eq!(local_ports("PLAINTEXT://[::1]:1"), [1]);
-        // For documentation only (RFC 5737).
+        // This address is reserved for documentation (RFC 5737).
         assert!(local_ports("192.0.2.1:1").is_empty());
         assert!(local_ports("nonsense").is_empty());
     }

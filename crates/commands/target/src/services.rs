@@ -19,10 +19,10 @@ pub struct Given<'a> {
     pub tls: ConfigMap,
 }
 
-/// The service of `--profile`, or else of the options. It is none if neither has a URL.
+/// Returns the service of `--profile`, or else of the options, or `None` if neither has a URL.
 ///
 /// # Errors
-/// When the profile and the options disagree.
+/// Fails if the profile and the options disagree.
 pub fn named(target: &Target, service: Service, given: &Given<'_>) -> Result<Option<Endpoint>> {
     let own = target.profile().and_then(|profile| Some((profile, profile.endpoint(service)?)));
     let Some((profile, endpoint)) = own else {
@@ -41,7 +41,7 @@ pub fn named(target: &Target, service: Service, given: &Given<'_>) -> Result<Opt
 /// As [`named`], but without a profile the variable or `default_url` applies.
 ///
 /// # Errors
-/// Also when the profile has no such service, because the default belongs to another cluster.
+/// Also fails if the profile has no such service, because the default belongs to another cluster.
 pub fn required(
     target: &Target,
     service: Service,

@@ -26,7 +26,7 @@ impl Target {
     /// The target of a tool with a client's file, and with arguments of the form `name=value`.
     ///
     /// # Errors
-    /// When the profile or the file cannot be read, or the arguments contradict the profile.
+    /// Fails if the profile or the file cannot be read, or the arguments contradict the profile.
     pub fn of_tool<'a>(
         values: &Values,
         path: Option<&str>,
@@ -36,7 +36,7 @@ impl Target {
         Self::of_settings(values, (path, file), pairs)
     }
 
-    /// As [`Self::of_tool`], for a tool that has read the file itself. A pipe can be read only once.
+    /// Like [`Self::of_tool`], for a tool that has already read the file, which may be a pipe.
     ///
     /// # Errors
     /// As [`Self::of_tool`].
@@ -107,7 +107,7 @@ impl Target {
     /// Uses the properties, or else the brokers on this machine, if no option names an address.
     ///
     /// # Errors
-    /// When several clusters are running on this machine.
+    /// Fails if several clusters are running on this machine.
     pub fn or_local(mut self) -> Result<Self> {
         self.default_to_properties();
         if self.servers.is_none() {
@@ -120,7 +120,7 @@ impl Target {
     /// credential of the profile. `source` names the settings in the error.
     ///
     /// # Errors
-    /// When they do.
+    /// Fails if a setting contradicts the profile.
     pub fn check_settings<'a>(
         &self,
         source: &str,

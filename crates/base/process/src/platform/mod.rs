@@ -1,5 +1,5 @@
-//! Processes and resources of this machine, on Linux and on other systems. Both sides export the
-//! same items.
+//! Inspects the processes and resources of this machine. The implementations for Linux and for
+//! other systems export the same items.
 
 #[cfg(all(target_os = "linux", not(feature = "portable")))]
 mod linux;

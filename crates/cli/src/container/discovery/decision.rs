@@ -15,19 +15,19 @@ use std::time::Duration;
 use container::discovery::{Start, TIMEOUT_VARIABLE};
 use java::text::comma_list;
 
-/// The time in which brokers that start together find each other. One of them may have data.
+/// The time for brokers that start together to find each other, because one of them may have data.
 const SETTLE_TIME: Duration = Duration::from_secs(2);
 /// A new broker that cannot reach ZooKeeper for this long starts without it.
 const SINGLE_BROKER_TIMEOUT: Duration = Duration::from_secs(20);
 /// The limit of a new broker's wait if there is a sign of other brokers.
 const PEER_TIMEOUT: Duration = Duration::from_secs(120);
-/// The first connection gets this time with any timeout, so that a running ZooKeeper is read.
+/// The minimum wait for ZooKeeper, so that even a timeout of zero does not skip a running server.
 const CONNECT_TIME: Duration = Duration::from_secs(2);
 
 /// A broker's process, as it describes itself to the others.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(super) struct Member {
-    /// Random for each process.
+    /// A random value that identifies the process.
     pub(super) token: String,
     /// None until an id is generated.
     pub(super) id: Option<i32>,
@@ -35,19 +35,19 @@ pub(super) struct Member {
     pub(super) cluster: Option<String>,
     /// The advertised inter-broker address, if it has a host name; otherwise empty.
     pub(super) name: String,
-    /// The address of its controller; empty until it has an id.
+    /// The address of the broker's controller, or an empty string until the broker has an id.
     pub(super) controller: String,
-    /// The reason why it cannot share a quorum, with the remedy.
+    /// The reason why the broker cannot share a quorum, with the remedy.
     pub(super) obstacle: Option<String>,
     pub(super) is_ready: bool,
-    /// The tokens of the members that it has seen.
+    /// The tokens of the members that this broker has seen.
     pub(super) seen: Vec<String>,
 }
 
 /// The content of ZooKeeper.
 #[derive(Debug, Default)]
 pub(super) struct View {
-    /// In the order of their arrival, including this broker.
+    /// All members, including this broker, in the order of their arrival.
     pub(super) members: Vec<Member>,
     /// The [names](Member::name) of the brokers that have been ready, by id.
     pub(super) known: BTreeMap<i32, String>,
@@ -65,14 +65,14 @@ pub(super) struct Situation<'a> {
     pub(super) view: Option<&'a View>,
     /// Whether an earlier view [showed a cluster](View::shows_cluster).
     pub(super) has_seen_cluster: bool,
-    /// The time since a member came or went, or ZooKeeper did.
+    /// The time since the members or the availability of ZooKeeper last changed.
     pub(super) unchanged_for: Duration,
 }
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Decision {
     Start(Start),
-    /// Starts a new cluster without what it has waited for.
+    /// Starts a new cluster, because the wait for the given reason has timed out.
     StartAfterTimeout(Start, String),
     Wait(String),
     Refuse(String),
@@ -95,12 +95,14 @@ impl Situation<'_> {
 }
 
 impl View {
-    /// Whether a broker has data, or several had. An outage of ZooKeeper does not change that.
+    /// Whether a member has data, or several brokers have been ready before. The caller remembers
+    /// this fact during an outage of ZooKeeper.
     pub(super) fn shows_cluster(&self) -> bool {
         self.known.len() > 1 || self.members.iter().any(|it| it.cluster.is_some())
     }
 
-    /// The ready member with the lowest id. Of separate clusters, new brokers join this one's.
+    /// The ready member with the lowest id. If there are several clusters, new brokers join the
+    /// cluster of this member.
     pub(super) fn first_ready(&self) -> Option<&Member> {
         self.members.iter().filter(|it| it.is_ready).min_by_key(|it| it.id)
     }
@@ -139,8 +141,9 @@ pub(super) fn decide(situation: &Situation<'_>) -> Decision {
     }
 }
 
-/// A node reads the addresses of its peers only at its start, and they may all have changed. So it
-/// waits for enough of them to elect a leader, and never relies on those in its log.
+/// Decides for a broker with a formatted volume. A node reads the addresses of its peers only at
+/// startup, and all addresses may have changed. The broker therefore waits for enough peers to
+/// elect a leader, and never relies on the addresses in its log.
 fn restart(situation: &Situation<'_>, id: i32) -> Decision {
     let Situation { own, voters, view, .. } = *situation;
     let start = |peers| Decision::Start(Start { id, cluster: own.cluster.clone(), peers });
@@ -199,7 +202,7 @@ fn first_start(situation: &Situation<'_>, view: &View) -> Decision {
     let start = Start::alone(new_id);
     let is_missing = |id: &&i32| view.members.iter().all(|it| it.id != Some(**id));
     let missing = Vec::from_iter(view.known.keys().filter(is_missing));
-    // A member without an id may be any of them.
+    // A member without an id may be any of the missing brokers.
     if missing.len() > view.members.iter().filter(|it| it.id.is_none()).count() {
         let ids = comma_list(missing.iter());
         let reason = format!("the brokers {ids}, which may have the cluster's data");
@@ -216,8 +219,10 @@ fn first_start(situation: &Situation<'_>, view: &View) -> Decision {
     Decision::Start(start)
 }
 
-/// In a rolling update, the predecessor stops once this broker is ready, and its vote is lost. So
-/// this one never joins beside it. A single broker's data ends with it, and a new cluster follows.
+/// Decides for a broker whose name another broker already has. In a rolling update, the predecessor
+/// stops once this broker is ready, and the predecessor's vote is lost. This broker therefore never
+/// joins while the predecessor runs. If the predecessor is the only broker, its data ends with it,
+/// and this broker starts a new cluster.
 fn replace(situation: &Situation<'_>, view: &View, predecessor: &Member, new_id: i32) -> Decision {
     let own = situation.own;
     let is_other = |it: &&Member| it.cluster.is_some() && it.token != predecessor.token;
@@ -259,7 +264,7 @@ fn join(own: &Member, view: &View, ready: &Member) -> Decision {
         ));
     }
     let taken = Vec::from_iter(view.members.iter().filter_map(|it| it.id));
-    // The id of another stopped broker would take over its partitions without their data.
+    // With the id of another stopped broker, this broker would get partitions but not their data.
     let mut named = view.known.iter().filter(|(_, name)| !name.is_empty() && **name == own.name);
     let former = named.find(|(id, _)| !taken.contains(id)).map(|(id, _)| *id);
     let unused = next_id(taken.iter().chain(view.known.keys()).copied());

@@ -27,7 +27,7 @@ pub(super) struct Volume {
     pub(super) obstacle: Option<String>,
 }
 
-/// None for data that the node has to report or to repair itself.
+/// Reads the volume. Returns `None` for data that the node itself must report or repair.
 pub(super) fn read_volume(directory: &Path) -> Result<Option<Volume>> {
     let disk = disk::for_command();
     runtime::block_on(async {
@@ -55,8 +55,8 @@ pub(super) fn stable_name(discovery: &Discovery) -> String {
     if is_name { discovery.inter_broker_address.clone() } else { String::new() }
 }
 
-/// The host under which other brokers reach the controller. The advertised one often belongs to
-/// the Docker host, which does not publish the controller's port.
+/// Returns the host at which other brokers reach the controller. The advertised host is often the
+/// Docker host, which does not publish the controller's port.
 pub(super) fn controller_host(discovery: &Discovery) -> String {
     if !discovery.bound_host.is_empty() {
         return discovery.bound_host.clone();

@@ -1,7 +1,9 @@
-//! Brokers with one `zookeeper.connect` form one KRaft cluster. They only meet in ZooKeeper, which
-//! holds no metadata: the first one starts a quorum, and the others enter it by auto-join.
+//! Forms one KRaft cluster from brokers that have the same `zookeeper.connect`. ZooKeeper holds no
+//! metadata, and only lets the brokers find each other. The first broker starts a quorum, and the
+//! other brokers enter that quorum by auto-join.
 //!
-//! `decision` and `settings` are pure. `session` feeds them from `znodes` and `local`.
+//! The module `decision` is pure, and `session` passes it the facts from `znodes` and `local`. The
+//! crate `container` computes the resulting settings.
 //!
 //! Invariant: a running node never waits for ZooKeeper.
 
@@ -31,7 +33,7 @@ use znodes::Registration;
 const CLUSTER_ID: &str = "CLUSTER_ID";
 const LEADER_INTERVAL: Duration = Duration::from_secs(1);
 const LEADER_TIMEOUT: Duration = Duration::from_secs(3);
-/// After this time, the session is left to expire.
+/// The maximum wait for the session to close. After that, ZooKeeper lets the session expire.
 const CLOSE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// A broker's presence in ZooKeeper, which ends when this is dropped.
@@ -52,7 +54,7 @@ impl Membership {
     /// Blocks until the node can start, and completes its arguments and variables.
     ///
     /// # Errors
-    /// When the broker cannot be part of the cluster that uses this ZooKeeper.
+    /// Fails if the broker cannot be part of the cluster that uses this ZooKeeper.
     pub(super) fn begin(
         discovery: &Discovery,
         arguments: &mut StartArguments,

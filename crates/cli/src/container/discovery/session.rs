@@ -141,7 +141,7 @@ impl Session {
         self.own.id = Some(start.id);
         self.own.cluster = Some(start.cluster.clone().unwrap_or_else(|| self.new_cluster.clone()));
         if let (None, Some(registry), Some(view)) = (&start.cluster, &self.registry, &view) {
-            // Remaining ids only delay a later first start.
+            // If the deletion fails, the remaining ids only delay a later first start.
             _ = znodes::forget_known(registry, view);
         }
         let joins = self.discovery.joins(start, is_empty);
@@ -185,8 +185,8 @@ impl Session {
         self.logs_in ^= self.registry.take().is_some() && !self.has_exchanged;
     }
 
-    /// Returns the host. It is chosen late, because there is no route to a ZooKeeper container
-    /// that does not run yet.
+    /// Returns the controller's host. The host is chosen as late as possible, because there is no
+    /// route to a ZooKeeper container that is not running yet.
     fn locate_controller(&mut self) -> String {
         let host = self.host.get_or_insert_with(|| local::controller_host(&self.discovery)).clone();
         if let Some(id) = self.own.id {

@@ -1,8 +1,8 @@
-//! The znodes of the brokers: `/klamm` for each other, and Kafka's `/brokers/ids` and
-//! `/controller` for users. All are below the chroot.
+//! Reads and writes the znodes of the brokers. Brokers find each other below `/klamm`, and publish
+//! Kafka's `/brokers/ids` and `/controller` for users. All paths are below the chroot.
 //!
-//! Invariant: Kafka's znodes are not touched in a ZooKeeper that Apache Kafka has used. Its
-//! controller would take these brokers for its own.
+//! Invariant: Kafka's znodes are not changed in a ZooKeeper that Apache Kafka has used, because
+//! Kafka's controller would treat these brokers as members of its cluster.
 
 use anyhow::Result;
 use config::BrokerConfig;
@@ -18,7 +18,7 @@ const MEMBERS: &str = "/klamm/members";
 /// One persistent child per broker id.
 const KNOWN: &str = "/klamm/known";
 const CONTROLLER: &str = "/controller";
-/// Only Apache Kafka creates it.
+/// Only Apache Kafka creates this znode.
 const CONTROLLER_EPOCH: &str = "/controller_epoch";
 
 /// The data of a ready broker in Kafka's znodes.
@@ -50,7 +50,7 @@ pub(super) fn forget_known(registry: &Registry, view: &View) -> Result<()> {
 }
 
 impl Registration {
-    /// `host_name` stands in for a listener without a host.
+    /// Builds the data. `host_name` is the host of any listener that has none.
     pub(super) fn new(config: &BrokerConfig, host_name: &str, now_ms: i64) -> Self {
         let (id, timestamp) = (config.node.id.0, now_ms.to_string());
         let (mut protocols, mut endpoints, mut plaintext) = (Map::new(), Vec::new(), None);
@@ -90,7 +90,8 @@ impl Registration {
     }
 }
 
-/// A predecessor's znode is replaced, because it expires with the predecessor's session.
+/// Creates or deletes an ephemeral znode of this broker. A predecessor's znode is replaced, because
+/// that znode would expire with the predecessor's session.
 fn hold(registry: &Registry, path: &str, data: &str, is_wanted: bool) -> Result<()> {
     let is_own = registry.read(path)?.is_some_and(|found| found == data.as_bytes());
     if is_own != is_wanted {

@@ -1,7 +1,6 @@
-//! The table of commands. A command is found by its words, `klamm storage`, or by the name of
-//! Kafka's tool, `kafka-storage` or `kafka-storage.sh`, for links to the program.
-//!
-//! Not the job of this module: calling them (`invocation`), and the arguments behind them.
+//! The table of commands. A command is found by its words, such as `klamm storage`. If the program
+//! is called through a link, the name of Kafka's tool selects the command, such as `kafka-storage`
+//! or `kafka-storage.sh`. The module `invocation` runs the command.
 
 mod everyday;
 mod node;
@@ -16,14 +15,14 @@ use terminal::output::Output;
 
 /// A row of the table of commands.
 pub(crate) struct Command {
-    /// The words behind `klamm`.
+    /// The words that follow `klamm`.
     pub(crate) words: &'static [&'static str],
-    /// The name of the tool in Apache Kafka; made up in the same way if Kafka has none.
+    /// The name of the tool in Apache Kafka, or a name in the same style if Kafka has no such tool.
     pub(crate) tool: &'static str,
     pub(crate) about: &'static str,
-    /// The grammar; the command reads its arguments by the same tables.
+    /// The options and operands, from the same tables with which the command parses its arguments.
     pub(crate) grammar: Grammar,
-    /// Whether lines that begin with `Error` stand out at a terminal. Else lines can be data.
+    /// Whether a terminal highlights lines that begin with `Error`. False if lines can be data.
     pub(crate) marks_failures: bool,
     pub(crate) run: fn(&Call, &mut dyn Output) -> Result<ExitCode>,
 }
@@ -32,7 +31,6 @@ pub(crate) struct Command {
 const ZOOKEEPER_SHELL: &str = "zookeeper-shell";
 pub(super) const APACHE_ZOOKEEPER_SHELL: &str = "zkCli";
 
-/// All commands.
 pub(crate) fn all() -> impl Iterator<Item = &'static Command> + Clone {
     everyday::COMMANDS.iter().chain(node::COMMANDS).chain(products::COMMANDS)
 }
@@ -41,7 +39,7 @@ const KAFKAS_ACTIONS: [&str; 5] = ["--list", "--describe", "--create", "--alter"
 
 pub(crate) const PROGRAM: &str = "klamm";
 
-/// The command for the path that the program was called by, a link with the name of a tool.
+/// Returns the command for the path `called`, if that path is a link with the name of a tool.
 pub(crate) fn find_linked(called: &str) -> Option<&'static Command> {
     let name = match file_name(called) {
         APACHE_ZOOKEEPER_SHELL => ZOOKEEPER_SHELL,
@@ -56,8 +54,8 @@ pub(crate) fn file_name(called: &str) -> &str {
     name.strip_suffix(".sh").unwrap_or(name)
 }
 
-/// The command whose words begin the arguments, and the arguments behind them. The one with the
-/// most words is meant: `cluster start` rather than `cluster`.
+/// Returns the command whose words begin the arguments, and the remaining arguments. The longest
+/// match wins: `cluster start` rather than `cluster`.
 pub(crate) fn find(arguments: &[String]) -> Option<(&'static Command, &[String])> {
     let found = all().filter_map(|command| {
         let (words, rest) = arguments.split_at_checked(command.words.len())?;

@@ -1,4 +1,4 @@
-//! Candidates for the word at the cursor.
+//! Computes the completions for the word at the cursor.
 
 use config::{ConfigKey, client_metrics_keys, group_keys, topic_keys};
 use target::profiles::Store;
@@ -18,10 +18,10 @@ pub(super) enum Candidates {
 }
 
 impl Candidates {
-    /// The candidates behind these words, of which the first is the program. `typed` is their
-    /// beginning.
+    /// Returns the candidates that may follow `words`, which begin with the program. `typed` is the
+    /// part of the next word that the user has already typed.
     pub(super) fn at(words: &[String], typed: &str) -> Self {
-        // Variables for the program may stand before it.
+        // Assignments of environment variables may precede the program.
         let program = words.iter().position(|word| !word.contains('='));
         let Some((program, words)) = program.and_then(|at| words[at..].split_first()) else {
             return Self::Words(Vec::new());
@@ -40,7 +40,7 @@ impl Candidates {
         }
     }
 
-    /// The form that the scripts read.
+    /// Formats the candidates for the completion scripts.
     pub(super) fn text(&self) -> String {
         match self {
             Self::Files => "files\n".to_owned(),
@@ -79,7 +79,7 @@ impl Candidates {
         Self::Words(all.collect()).that_begin_with(typed)
     }
 
-    /// The values of an option; `placeholder` tells their kind.
+    /// Returns the values of an option or an operand. `placeholder` names the kind of value.
     fn of_value(option: &str, placeholder: &str, position: &Position, typed: &str) -> Self {
         let kind = placeholder.trim_matches(['[', ']']);
         let (kind, before) = match kind.strip_suffix(",...") {
@@ -120,7 +120,7 @@ impl Candidates {
         Self::Words(words).that_begin_with(typed).behind(before)
     }
 
-    /// Both, unless the others are files.
+    /// Merges two lists of words. If `others` are files or directories, returns only `others`.
     fn and(self, others: Self) -> Self {
         match (self, others) {
             (Self::Words(mut words), Self::Words(others)) => {
@@ -138,7 +138,7 @@ impl Candidates {
         self
     }
 
-    /// Adds the part of the word that stands before the candidates.
+    /// Prefixes each candidate with `before`, which is the already completed part of the word.
     fn behind(mut self, before: &str) -> Self {
         if let Self::Words(words) = &mut self {
             for (word, _) in words {
@@ -149,7 +149,7 @@ impl Candidates {
     }
 }
 
-/// The candidates behind words that are not a command yet.
+/// Returns the candidates that may follow words that are not yet a whole command.
 fn of_program(words: &[String]) -> Vec<(String, String)> {
     if let Some(("help", rest)) = words.split_first().map(|(first, rest)| (first.as_str(), rest)) {
         return next_words(rest);
@@ -166,7 +166,7 @@ fn of_program(words: &[String]) -> Vec<(String, String)> {
     candidates
 }
 
-/// The next words of commands that begin with these, each once.
+/// Returns the distinct next words of the commands that begin with `words`.
 fn next_words(words: &[String]) -> Vec<(String, String)> {
     let mut found: Vec<(String, String)> = Vec::new();
     for command in commands::all() {
@@ -205,7 +205,7 @@ fn of_keys(keys: &[ConfigKey], end: &str) -> Vec<(String, String)> {
     words.collect()
 }
 
-/// The first sentence.
+/// Returns the first sentence of `text`.
 fn sentence(text: &str) -> String {
     let end = text.find(". ").map_or(text.len(), |point| point + 1);
     text[..end].to_owned()
@@ -276,7 +276,7 @@ mod tests {
             "klamm configs --entity-type topics --delete-config cleanup.policy,segment.m",
             "cleanup.policy,segment.ms",
         );
-        // Without a cluster to ask, and where nobody can know.
+        // The first line names no cluster to query, and a number has no candidates.
         check("klamm topics --topic ", "");
         check("klamm topics --partitions ", "");
         check("klamm metadata-shell --s", "--snapshot");

@@ -1,5 +1,5 @@
-//! Names of topics, groups, subjects and connectors, asked of the cluster. Completions must be
-//! quick and print no messages: a cluster that is slow or fails gives no names.
+//! Queries the cluster for the names of topics, groups, subjects and connectors. Completions must
+//! be quick and print no messages, so a slow or failing cluster yields no names.
 
 use std::sync::mpsc;
 use std::thread;
@@ -17,10 +17,8 @@ use terminal::arguments::{Values, jopt};
 
 use super::position::Position;
 
-/// The longest time to wait for names.
 const TIMEOUT: Duration = Duration::from_secs(1);
 
-/// The kind of entity.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum Noun {
     Topic,
@@ -33,11 +31,11 @@ pub(super) enum Noun {
 const CONFIGURATIONS: [&str; 4] =
     ["command-config", "consumer.config", "producer.config", "admin.config"];
 
-/// Names from the cluster that the command would use, if it answers in time.
+/// Returns names from the cluster that the command would use, if the cluster responds in time.
 pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
     let (sender, names) = mpsc::channel();
     let position = position.clone();
-    // A thread that takes too long is left behind: it ends with the program.
+    // After the timeout, the thread is abandoned and ends with the program.
     thread::spawn(move || {
         let found = match noun {
             Noun::Topic | Noun::Group => runtime::run(query_brokers(noun, &position)),
@@ -47,7 +45,7 @@ pub(super) fn names(noun: Noun, position: &Position) -> Vec<String> {
         sender.send(found.unwrap_or_default())
     });
     let mut names = names.recv_timeout(TIMEOUT).unwrap_or_default();
-    // A name is one line of the response.
+    // The scripts read one name per line, so a name must not contain a line break or a tab.
     names.retain(|name| !name.contains(char::is_control));
     names
 }

@@ -1,9 +1,9 @@
-//! `klamm completions`: scripts with which shells complete command lines, also of links with the
-//! names of Kafka's tools.
+//! `klamm completions` prints the scripts with which shells complete command lines, including those
+//! of the links that have the names of Kafka's tools.
 //!
-//! The scripts know nothing of the commands. They hand the line over as far as the cursor and get
-//! back what may stand there: a line that says of what kind it is, then a line for each word, with
-//! a tab and what it means.
+//! The scripts know nothing about the commands. A script passes the line up to the cursor to the
+//! program. The first line of the response names the kind of candidates. Each further line has a
+//! word, a tab and the word's description.
 
 mod candidates;
 mod cluster_names;
@@ -40,17 +40,14 @@ pub(crate) static TOOL: Tool = Tool {
 
 const CANDIDATES: &str = "candidates";
 
-/// The longest command line.
+/// The maximum size of a command line.
 const LINE_BYTES_MAX: u64 = 1 << 20;
 
 const fn shell(name: &'static str, about: &'static str) -> Subcommand {
     Subcommand { name, about, options: &[], exclusive: &[] }
 }
 
-/// Runs the command.
-///
-/// # Errors
-/// When the arguments are wrong, or there is no line to complete.
+/// Runs the command. Fails if the arguments are invalid or standard input cannot be read.
 pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let text = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Help(text) => text,
@@ -58,7 +55,7 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             "bash" => for_names(include_str!("klamm.bash"), "complete -F _klamm"),
             "zsh" => zsh(),
             "fish" => fish(),
-            CANDIDATES => answer()?,
+            CANDIDATES => read_line_and_complete()?,
             other => bail!("run completions: `{other}` has no code"),
         },
     };
@@ -79,7 +76,7 @@ fn for_names(script: &str, line: &str) -> String {
     format!("{script}{line} {}\n", names.join(" "))
 }
 
-/// The first line is for a directory of zsh's `fpath`, the last for `source`.
+/// The first line registers the script in zsh's `fpath`, and the last lines do so for `source`.
 fn zsh() -> String {
     let first = for_names("", "#compdef");
     let last = for_names("", "    compdef _klamm");
@@ -96,7 +93,7 @@ fn fish() -> String {
 }
 
 /// The candidates for the end of the line on standard input.
-fn answer() -> Result<String> {
+fn read_line_and_complete() -> Result<String> {
     let mut bytes = Vec::new();
     let read = io::stdin().take(LINE_BYTES_MAX).read_to_end(&mut bytes);
     read.context("read standard input")?;

@@ -1,10 +1,9 @@
-//! The position of the cursor among the arguments of a tool: what was given before it, and what may
-//! come next.
+//! Parses the arguments before the cursor, to find what has been given and what may come next.
 
 use terminal::arguments::argparse::Subcommand;
 use terminal::arguments::{Grammar, OptionSpec, with_common};
 
-/// The position behind complete arguments.
+/// The state of the parser after the arguments that precede the cursor.
 #[derive(Debug, Clone)]
 pub(super) struct Position {
     grammar: Grammar,
@@ -56,7 +55,7 @@ impl Position {
         }
     }
 
-    /// The option of this name, with its dashes.
+    /// Finds an option by its long or short name, which may include the dashes.
     pub(super) fn option(&self, name: &str) -> Option<&'static OptionSpec> {
         let name = name.trim_start_matches('-');
         let is_short = |option: &OptionSpec| {
@@ -66,7 +65,7 @@ impl Position {
         self.options().find(|option| option.long == name || is_short(option))
     }
 
-    /// The options that may come.
+    /// Returns the options that are valid at this position.
     pub(super) fn options(&self) -> impl Iterator<Item = &'static OptionSpec> {
         let own = self.subcommand.map_or(self.grammar.options, |subcommand| subcommand.options);
         with_common(own).chain(self.takes_profile.then_some(&OptionSpec::PROFILE))
@@ -76,7 +75,6 @@ impl Position {
         self.grammar.has(OptionSpec::PROFILE) && self.grammar.has(OptionSpec::BOOTSTRAP_SERVER)
     }
 
-    /// The subcommands that may come.
     pub(super) const fn next_subcommands(&self) -> &'static [Subcommand] {
         match self.subcommand {
             Some(_) => &[],
@@ -84,7 +82,6 @@ impl Position {
         }
     }
 
-    /// The last value that an option was given.
     pub(super) fn last_value(&self, long: &str) -> Option<&str> {
         let mut given = self.given.iter().rev();
         let (_, value) = given.find(|(name, _)| *name == long)?;

@@ -1,4 +1,4 @@
-//! `klamm man`: the pages of the manual, from the tables by which commands read their arguments.
+//! `klamm man` generates the manual pages from the tables with which commands parse arguments.
 
 mod page;
 // The reference describes a build with all products.
@@ -30,10 +30,7 @@ pub(crate) static TOOL: Subcommand = Subcommand {
     exclusive: &[],
 };
 
-/// Runs the command.
-///
-/// # Errors
-/// When the arguments are wrong, or a page cannot be written.
+/// Runs the command. Fails if the arguments are invalid or a page cannot be written.
 pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (parsed, words) = TOOL.parse_with_words(&call.program, &call.arguments)?;
     let refuse = |message: &str| anyhow!(TOOL.refusal(&call.program, message));

@@ -1,4 +1,4 @@
-//! The content of the pages: the program with its commands, and each command with its options.
+//! Builds the program's page, which lists the commands, and each command's page with its options.
 
 use terminal::arguments::{OptionSpec, with_common};
 

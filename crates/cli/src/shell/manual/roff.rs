@@ -1,11 +1,8 @@
-//! A page in the language of `man`, built part by part.
-//!
-//! Not the job of this module: what stands on it.
+//! Writes a manual page in roff, the input language of `man`. The module `page` has the content.
 
-/// The longest line of the source; `man` breaks lines itself.
+/// The maximum width of a source line. `man` wraps the displayed text itself.
 const WIDTH: usize = 78;
 
-/// A page being built.
 #[derive(Debug)]
 pub(super) struct Page(String);
 
@@ -43,7 +40,7 @@ impl Page {
         self.0.push('\n');
     }
 
-    /// Separates it from the part before; a section does that by itself.
+    /// Begins a new paragraph, unless a section heading has just begun one.
     fn part(&mut self) {
         let last = self.0.lines().next_back().unwrap_or_default();
         if !last.starts_with(".SH") {
@@ -51,7 +48,7 @@ impl Page {
         }
     }
 
-    /// Adds a term and its meaning. It may have several names, each with the placeholder of its
+    /// Adds a term and its meaning. A term may have several names, each with a placeholder for its
     /// value.
     pub(super) fn term(&mut self, names: &[(&str, Option<&str>)], meaning: &str) {
         let names = names.iter().map(|(name, value)| {
@@ -84,8 +81,8 @@ impl Page {
     }
 }
 
-/// Escapes text so that it is printed as it is: dashes that can be copied, straight quotes, and no
-/// point at the beginning of a line, which would make it a request.
+/// Escapes text so that `man` prints it literally. Dashes can then be copied, quotes stay straight,
+/// and a period at the beginning of a line does not start a roff request.
 fn escape(text: &str) -> String {
     let mut escaped = String::with_capacity(text.len());
     if text.starts_with('.') {

@@ -70,7 +70,6 @@ pub const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS);
 
 const MAX_MESSAGE_BYTES_DEFAULT: i32 = 5 << 20;
 
-/// The action that the arguments ask for.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Parsed {
     Dump(DumpArguments),
@@ -78,29 +77,28 @@ pub(super) enum Parsed {
     Help(String),
 }
 
-/// Files, and the parts of them to print.
+/// The files to print, and the parts of them to show.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct DumpArguments {
     pub(super) files: Vec<String>,
-    /// The parts of records to print; none if records are not read.
+    /// The parts of records to print, or `None` if the records are not read.
     pub(super) records: Option<ShownRecords>,
-    /// So many bytes of each log are read at most; none if all.
+    /// The maximum number of bytes to read from each segment, or `None` for no limit.
     pub(super) log_bytes_max: Option<u64>,
     /// The largest batch that an index entry may point to, in bytes.
     pub(super) message_bytes_max: u64,
     pub(super) indexes: IndexWork,
 }
 
-/// Parts of records to print.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct ShownRecords {
-    /// Offset, timestamp and so on; control records are part of it.
+    /// Whether to print the offset, the timestamp and other metadata, as well as control records.
     pub(super) has_metadata: bool,
-    /// The form of keys and values; none if they are not printed.
+    /// The decoder of keys and values, or `None` if they are not printed.
     pub(super) decoder: Option<Decoder>,
 }
 
-/// Work on indexes.
+/// The action to perform on index files.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum IndexWork {
     Print,
@@ -108,10 +106,7 @@ pub(super) enum IndexWork {
     CheckSanity,
 }
 
-/// Reads the arguments behind `program`.
-///
-/// # Errors
-/// When they are not arguments of this tool.
+/// Parses the arguments that follow `program`.
 pub(super) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
     let usage = || format!("usage: {program} --files FILE,... [OPTION]...");
     let error = |message: String| UsageError {
@@ -148,7 +143,7 @@ fn dump_arguments(parsed: &jopt::Parsed) -> Result<DumpArguments, String> {
     };
     let mut files: Vec<String> =
         single(parsed, "files")?.unwrap_or_default().split(',').map(str::to_owned).collect();
-    // Commas at the end separate nothing.
+    // Trailing commas are ignored.
     while files.len() > 1 && files.last().is_some_and(String::is_empty) {
         files.pop();
     }
@@ -162,7 +157,8 @@ fn dump_arguments(parsed: &jopt::Parsed) -> Result<DumpArguments, String> {
     })
 }
 
-/// The first decoder in this order counts; a class counts if there is none of ours.
+/// Returns the first decoder of this list that the options select. The decoder classes apply only
+/// if the options select none of these decoders.
 fn decoder(parsed: &jopt::Parsed) -> Result<Option<Decoder>, String> {
     let values = &parsed.values;
     for (option, decoder) in [
@@ -185,7 +181,7 @@ fn decoder(parsed: &jopt::Parsed) -> Result<Option<Decoder>, String> {
     }))
 }
 
-/// The class that is named; the default one, if the option came without a name.
+/// Returns the class that the option names, or the default class if the option has no value.
 fn class(parsed: &jopt::Parsed, option: &str) -> Result<Option<Class>, String> {
     let name = match single(parsed, option)? {
         None => return Ok(None),
@@ -231,7 +227,7 @@ mod tests {
     }
 
     #[test]
-    fn records_are_shown_when_something_asks_for_them() {
+    fn records_are_shown_when_an_option_requests_them() {
         let check = |line: &str, records| assert_eq!(dump(line).records, records, "{line}");
         let classes = |key, value| Some(Decoder::Classes { key, value });
         let shown = |has_metadata, decoder| Some(ShownRecords { has_metadata, decoder });

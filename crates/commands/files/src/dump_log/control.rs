@@ -1,4 +1,4 @@
-//! Control records, in words and as JSON.
+//! Decodes control records, and formats them as text or JSON.
 
 use anyhow::{Context, Result};
 use protocol::generated::control::{
@@ -12,20 +12,18 @@ use protocol::records::{
 use protocol::wire::{Message, Reader};
 use terminal::json_line::Object;
 
-/// Content of a control record.
 #[derive(Debug)]
 pub(super) enum Control {
     EndTransaction {
         result: &'static str,
         coordinator_epoch: i32,
     },
-    /// The kind of a message between controllers, and what is in it.
+    /// The type and the content of a KRaft control message.
     Message(&'static str, Json),
     Unknown(i16),
 }
 
 impl Control {
-    /// Reads the record.
     pub(super) fn of(record: &RecordView<'_>) -> Result<Self> {
         let key = ControlRecordKey::decode(record.key)?;
         Ok(match key.record_type {
@@ -63,7 +61,7 @@ impl Control {
         })
     }
 
-    /// As Kafka's tool has it.
+    /// Formats the record as Kafka's tool does.
     pub(super) fn text(&self) -> String {
         match self {
             Self::EndTransaction { result, coordinator_epoch } => {
@@ -75,7 +73,7 @@ impl Control {
         }
     }
 
-    /// Adds it to an object.
+    /// Adds the fields of the record to a JSON object.
     pub(super) fn add_to(&self, object: Object) -> Object {
         match self {
             Self::EndTransaction { result, coordinator_epoch } => {
@@ -91,7 +89,7 @@ impl Control {
     }
 }
 
-/// Read, as in Kafka, by version 0 whatever version the record says it has.
+/// Decodes the value as version 0, as Kafka does, regardless of the version that the record states.
 fn decode<'b, M: Message<'b>>(record: &RecordView<'b>) -> Result<M> {
     let value = record.value.context("read control record: it has no value")?;
     Ok(M::decode(&mut Reader::new(value), 0)?)

@@ -1,4 +1,4 @@
-//! Records of coordinators, with what members of groups say to each other.
+//! Decodes the records of coordinators, including the subscriptions and assignments of members.
 
 use anyhow::Result;
 use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
@@ -6,10 +6,7 @@ use protocol::json::Json;
 
 use super::decoder::{Content, Decoded, RecordBytes, key_of};
 
-/// The text of a record.
-///
-/// # Errors
-/// When it has no key.
+/// Decodes a record. Fails if the record has no key.
 pub(super) fn decode<'b>(log: CoordinatorLog, record: &RecordBytes<'b>) -> Result<Decoded<'b>> {
     let key = key_of(record)?;
     let offset = record.offset;

@@ -1,4 +1,4 @@
-//! Kinds of keys and values of records, and their form in print.
+//! Decodes the keys and values of records, and formats them for the output.
 
 use anyhow::{Context, Result, bail};
 use inspection::coordinator_log::CoordinatorLog;
@@ -9,34 +9,34 @@ use terminal::json_line::Object;
 
 use super::{coordinator, remote_log, text};
 
-/// Kinds of records, each with its own format.
+/// The format in which records are decoded.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Decoder {
-    /// Those of any topic.
+    /// Records of any topic.
     Classes { key: Class, value: Class },
-    /// Those of `__consumer_offsets`.
+    /// Records of `__consumer_offsets`.
     Offsets,
-    /// Those of `__transaction_state`.
+    /// Records of `__transaction_state`.
     TransactionLog,
-    /// Those of `__share_group_state`.
+    /// Records of `__share_group_state`.
     ShareGroupState,
-    /// Those of `__cluster_metadata`.
+    /// Records of `__cluster_metadata`.
     ClusterMetadata,
-    /// Those of `__remote_log_metadata`.
+    /// Records of `__remote_log_metadata`.
     RemoteLogMetadata,
 }
 
-/// A class of Kafka that reads a key or a value.
+/// One of Kafka's decoder classes for keys and values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Class {
     String,
     Integer,
     Long,
-    /// Bytes, for which Kafka prints where they are in memory; here they are in hexadecimal.
+    /// Raw bytes. Kafka prints the identity of the Java array, and Klamm prints hexadecimal digits.
     Bytes,
 }
 
-/// A record as far as decoders look at it.
+/// The parts of a record that a decoder reads.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct RecordBytes<'b> {
     pub(super) offset: i64,
@@ -44,26 +44,25 @@ pub(super) struct RecordBytes<'b> {
     pub(super) value: Option<&'b [u8]>,
 }
 
-/// Key and value of a record to print.
 #[derive(Debug, Default, PartialEq)]
 pub(super) struct Decoded<'b> {
     pub(super) key: Option<Content<'b>>,
     pub(super) value: Option<Content<'b>>,
 }
 
-/// A key or a value as it was read.
+/// A decoded key or value.
 #[derive(Debug, PartialEq)]
 pub(super) enum Content<'b> {
-    /// Text, as far as it is that.
+    /// Bytes that are printed as text, as far as they are valid UTF-8.
     Bytes(&'b [u8]),
-    /// Null deletes what the key names.
+    /// A JSON value. Null stands for a tombstone.
     Json(Json),
-    /// Its fields, and before them the number of its type or version under this name.
+    /// A label (`type` or `version`), the number that has this label, and the message's fields.
     Numbered(&'static str, i16, Json),
 }
 
 impl Content<'_> {
-    /// As Kafka's tool has it.
+    /// Formats the content as Kafka's tool does.
     pub(super) fn text(&self) -> String {
         match self {
             Self::Bytes(bytes) => text::of_bytes(bytes),
@@ -76,7 +75,7 @@ impl Content<'_> {
         }
     }
 
-    /// Adds it to an object.
+    /// Adds the content to a JSON object as the field `name`.
     pub(super) fn add_to(&self, object: Object, name: &str) -> Object {
         match self {
             Self::Bytes(bytes) => object.with_bytes(name, Some(bytes)),
@@ -91,7 +90,7 @@ impl Content<'_> {
 }
 
 impl Decoder {
-    /// Reads a record. One that is not what it should be says so itself, mostly.
+    /// Decodes a record. Most malformed records yield a text about the problem instead of an error.
     pub(super) fn decode<'b>(self, record: &RecordBytes<'b>) -> Result<Decoded<'b>> {
         match self {
             Self::Classes { key, value } => Ok(Decoded {
@@ -131,7 +130,7 @@ fn cluster_metadata(record: &RecordBytes<'_>) -> Json {
 }
 
 impl Class {
-    /// The class of this full name.
+    /// Finds the class with this fully qualified Java name.
     pub(super) fn of_name(name: &str) -> Option<Self> {
         Some(match name.strip_prefix("org.apache.kafka.tools.api.")? {
             "StringDecoder" => Self::String,
@@ -159,7 +158,7 @@ impl Class {
     }
 }
 
-/// A record that has to have a key.
+/// Returns the key of a record, or fails if the record has no key.
 pub(super) fn key_of<'b>(record: &RecordBytes<'b>) -> Result<&'b [u8]> {
     let Some(key) = record.key else {
         bail!("decode record at offset {}: it has no key", record.offset);

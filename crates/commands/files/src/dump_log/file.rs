@@ -1,4 +1,4 @@
-//! A file to be printed: its name, which says what is in it, and its bytes where they are needed.
+//! Opens the files to print, and parses their names. The name of a file determines its format.
 
 use std::fmt;
 use std::fs::File;
@@ -7,13 +7,13 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
 
-/// A file by the name it was given.
+/// A file as the user has named it.
 #[derive(Debug)]
 pub(super) struct DumpedFile {
     name: String,
 }
 
-/// An open file as far as it went when it was opened.
+/// An open file. Bytes that are appended after the file was opened are ignored.
 #[derive(Debug)]
 pub(super) struct OpenFile {
     path: PathBuf,
@@ -22,7 +22,7 @@ pub(super) struct OpenFile {
 }
 
 impl DumpedFile {
-    /// The file of this name, in which no slash is repeated or stands at the end.
+    /// Normalizes a path by removing repeated slashes and a trailing slash.
     pub(super) fn new(given: &str) -> Self {
         let mut name = String::with_capacity(given.len());
         for letter in given.chars() {
@@ -36,7 +36,6 @@ impl DumpedFile {
         Self { name }
     }
 
-    /// Opens it for reading.
     pub(super) fn open(&self) -> Result<OpenFile> {
         OpenFile::open(Path::new(&self.name))
     }
@@ -53,7 +52,7 @@ impl DumpedFile {
         &self.name[start..]
     }
 
-    /// From the last point of the name on.
+    /// Returns the extension, including its period.
     pub(super) fn suffix(&self) -> Option<&str> {
         let name = self.file_name();
         name.rfind('.').map(|point| &name[point..])
@@ -65,7 +64,7 @@ impl DumpedFile {
         stem.parse().with_context(|| format!("read name of {self}: `{stem}` is not an offset"))
     }
 
-    /// Where it is, seen from the root.
+    /// Returns the absolute path.
     pub(super) fn absolute(&self) -> Result<String> {
         if self.name.starts_with('/') {
             return Ok(self.name.clone());
@@ -74,7 +73,7 @@ impl DumpedFile {
         Ok(format!("{}/{}", here.display(), self.name))
     }
 
-    /// Up to the first point of the name.
+    /// Returns the file name up to its first period.
     fn stem(&self) -> &str {
         let name = self.file_name();
         name.split_once('.').map_or(name, |(stem, _)| stem)
@@ -95,13 +94,13 @@ impl OpenFile {
         Ok(Self { path: path.to_owned(), file, size: metadata.len() })
     }
 
-    /// Fills `buffer` with what stands at `position`.
+    /// Fills `buffer` with the bytes at `position`.
     pub(super) fn read_at(&self, buffer: &mut [u8], position: u64) -> Result<()> {
         let read = self.file.read_exact_at(buffer, position);
         read.with_context(|| format!("read {} at position {position}", self.path.display()))
     }
 
-    /// All of it. Only for files that a node holds in memory, too.
+    /// Reads the whole file. Use this only for files that a node also holds in memory.
     pub(super) fn read_all(&self) -> Result<Vec<u8>> {
         let size = usize::try_from(self.size).context("read file: it is larger than memory")?;
         let mut bytes = vec![0; size];
@@ -114,7 +113,6 @@ impl OpenFile {
         self.size
     }
 
-    /// Where it is.
     pub(super) fn path(&self) -> &Path {
         &self.path
     }
@@ -125,7 +123,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_tells_kind_and_offset() {
+    fn a_name_gives_the_kind_and_the_offset() {
         let file = DumpedFile::new("a//t-0/00000000000000000042.log");
         assert_eq!(file.to_string(), "a/t-0/00000000000000000042.log");
         assert_eq!(file.file_name(), "00000000000000000042.log");

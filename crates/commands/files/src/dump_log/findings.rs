@@ -1,21 +1,21 @@
-//! Faults between a log and its indexes, or within a log: gathered while files are printed, and
-//! printed after them.
+//! Collects the inconsistencies within a log, and between a log and its indexes. The findings are
+//! printed after the contents of all files.
 
 use std::collections::BTreeMap;
 use std::io::{self, Write};
 
-/// All that was found, by file.
+/// The findings of each kind, grouped by file.
 #[derive(Debug, Default)]
 pub(super) struct Findings {
     /// An index offset, and the last offset of the batch it points to.
     index_mismatches: PerFile<BTreeMap<i64, i64>>,
-    /// An indexed timestamp, and the largest of the batch.
+    /// An indexed timestamp, and the largest timestamp of its batch.
     time_mismatches: PerFile<Vec<(i64, i64)>>,
-    /// An indexed timestamp, and one before it that is not smaller.
+    /// An indexed timestamp, and the preceding timestamp, which is not smaller.
     time_disorder: PerFile<Vec<(i64, i64)>>,
     /// An offset in the time index, and the last offset of the batch that is there instead.
     offsets_not_found: PerFile<Vec<(i64, i64)>>,
-    /// An offset, and the one after it in the log.
+    /// An offset, and the non-consecutive offset that follows it in the log.
     gaps: PerFile<BTreeMap<i64, i64>>,
 }
 
@@ -42,7 +42,6 @@ impl Findings {
         of_file(&mut self.gaps, file).insert(offset, next);
     }
 
-    /// Writes all of it.
     pub(super) fn print(&self, out: &mut impl Write) -> io::Result<()> {
         for (file, offsets) in &self.index_mismatches {
             writeln!(out, "Mismatches in :{file}")?;
@@ -95,7 +94,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn findings_are_told_by_file_and_kind() {
+    fn findings_are_reported_by_file_and_kind() {
         let mut findings = Findings::default();
         findings.gap("/a.log", -1, 5);
         findings.index_mismatch("/a.index", 1, 2);

@@ -1,16 +1,16 @@
-//! `klamm dump-log`, which is Kafka's `kafka-dump-log`: prints what the files of a partition hold,
-//! and where an index disagrees with its log.
+//! `klamm dump-log` (`kafka-dump-log`) prints the contents of a partition's files, and reports
+//! where an index disagrees with its log.
 //!
-//! Not the job of this module: repairing anything. What a node believes of these files is the
-//! business of the crate `storage`; here they are shown as they are.
+//! The tool shows the files as they are, and repairs nothing. The crate `storage` decides how a
+//! node interprets and recovers these files.
 //!
 //! Invariants:
-//! - Files are opened for reading only, and never locked: a node may hold them.
-//! - No more of a log is in memory than a batch and what it inflates to.
-//! - A file counts as far as it went when it was opened.
+//! - Files are opened read-only and are never locked, because a running node may be using them.
+//! - Only one batch of a log is in memory at a time, together with its decompressed records.
+//! - A file is read only up to the size that it had when it was opened.
 //!
-//! Departures from Kafka: a missing index is an error instead of being created, and what makes
-//! Kafka end with a stack trace ends with a message here, with the same exit code.
+//! Unlike Kafka's tool, this tool fails for a missing index instead of creating the index. Where
+//! Kafka's tool exits with a stack trace, this tool exits with a message and the same exit code.
 
 mod arguments;
 mod control;
@@ -46,7 +46,7 @@ use terminal::{Progress, Unit};
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or a file cannot be read or is not what its name says.
+/// Fails if the arguments are invalid, or a file is unreadable or lacks the format of its name.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let arguments = match arguments::parse(&call.program, &call.arguments)? {
         Parsed::Dump(arguments) => arguments,
@@ -63,7 +63,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Progress in bytes of logs, where the output does not show it.
+/// Shows the progress in bytes of log segments, unless the output itself appears on a terminal.
 fn progress(files: &[String]) -> Option<Progress> {
     let logs = files.iter().filter(|file| file.ends_with(".log"));
     let sizes = logs.filter_map(|log| Some(fs::metadata(log).ok()?.len()));

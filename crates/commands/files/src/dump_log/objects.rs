@@ -1,4 +1,4 @@
-//! Batches and their records as JSON: an object each, which also names the file.
+//! Formats batches and records as JSON. Each becomes one object, which also names the file.
 
 use anyhow::Result;
 use protocol::records::legacy::{LegacyMessage, LegacyRecord};
@@ -14,7 +14,7 @@ use super::records::sequence;
 use super::segment::{FoundBatch, LoadedBatch, timestamp_type_name};
 use super::text;
 
-/// A batch without its records. Messages from before there were batches have fewer fields.
+/// Describes a batch without its records. Messages from before Kafka 0.11 have fewer fields.
 pub(super) fn batch(file: &str, batch: &LoadedBatch<'_>, found: &FoundBatch) -> Result<Object> {
     let object = Object::new()
         .with("file", file)
@@ -61,8 +61,8 @@ pub(super) struct RecordObjects<'a> {
 }
 
 impl RecordObjects<'_> {
-    /// Prints a record of a batch. Without what goes with records nothing is left of those that
-    /// control.
+    /// Prints a record of a batch. A control record is skipped if the metadata of records is
+    /// hidden.
     pub(super) fn print(
         &self,
         header: &BatchHeader,
@@ -94,7 +94,7 @@ impl RecordObjects<'_> {
         Ok(out.print(object)?)
     }
 
-    /// Prints a record from before there were batches.
+    /// Prints a record of a legacy message, from before Kafka 0.11.
     pub(super) fn print_legacy(
         &self,
         message: &LegacyMessage<'_>,

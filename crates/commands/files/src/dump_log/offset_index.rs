@@ -1,7 +1,7 @@
-//! The offset index of a log, and whether each entry points to the batch that it names.
+//! Prints an offset index, and checks that each entry points to the batch with the entry's offset.
 //!
-//! An entry is a relative offset i32 and a position i32. While a segment is active its index is
-//! preallocated: the zeros behind the last entry are none.
+//! An entry consists of a relative offset (i32) and a position (i32). The index of an active
+//! segment is preallocated, so the zeros after the last entry are not entries.
 
 use anyhow::{Context, Result, ensure};
 use terminal::json_line::Object;
@@ -15,21 +15,19 @@ use super::slots::Slots;
 
 const ENTRY_SIZE: usize = 8;
 
-/// The offset index of a segment.
 #[derive(Debug)]
 pub(super) struct OffsetIndex {
     base_offset: i64,
     slots: Slots<ENTRY_SIZE>,
 }
 
-/// Where the batch that ends with an offset begins.
+/// The last offset of a batch, and the position at which the batch begins.
 #[derive(Debug, Clone, Copy)]
 struct Entry {
     offset: i64,
     position: i32,
 }
 
-/// Prints an offset index.
 pub(super) fn dump(
     file: &DumpedFile,
     arguments: &DumpArguments,
@@ -87,16 +85,15 @@ fn last_offset_at(log: &OpenFile, entry: Entry, message_bytes_max: u64) -> Resul
 }
 
 impl OffsetIndex {
-    /// The index in `file`.
     pub(super) const fn new(base_offset: i64, file: OpenFile) -> Self {
         Self { base_offset, slots: Slots::new(file) }
     }
 
-    /// Where to begin to look for `offset` in the log.
+    /// Returns the position in the log at which a search for `offset` should begin.
     pub(super) fn position_before(&self, offset: i64) -> Result<u64> {
         let count = self.slots.count();
         let is_written = |bytes: &[u8; ENTRY_SIZE]| self.decode(bytes).offset != self.base_offset;
-        // The first entry is one even if it looks blank.
+        // The first slot counts as an entry even if it looks blank.
         let written = self.slots.partition_point_from(1, count, is_written)?;
         let is_before = |bytes: &[u8; ENTRY_SIZE]| self.decode(bytes).offset <= offset;
         match self.slots.partition_point_from(0, written, is_before)? {

@@ -1,4 +1,4 @@
-//! The state of the producers of a partition, as its snapshot has it.
+//! Prints a producer snapshot, which holds the state of a partition's producers.
 
 use std::io::Write as _;
 
@@ -12,10 +12,10 @@ use terminal::output::Output;
 use super::file::DumpedFile;
 use super::segment::optional;
 
-/// Version and checksum; the checksum is that of what follows.
+/// The size of the version and the checksum. The checksum covers all later bytes.
 const CHECKSUM_END: usize = 6;
 
-/// Prints a snapshot. That it is corrupt is told, and is no failure.
+/// Prints a snapshot. A corrupt snapshot is reported on standard error, but is not a failure.
 pub(super) fn dump(file: &DumpedFile, out: &mut dyn Output) -> Result<()> {
     let bytes = file.open()?.read_all()?;
     match decode(&bytes) {
@@ -64,7 +64,7 @@ fn print(entry: &ProducerEntry, out: &mut dyn Output) -> Result<()> {
         optional((first_offset >= 0).then_some(first_offset)),
         entry.timestamp,
     )?;
-    // There may be no batch of the producer in its epoch.
+    // The producer may have written no batch in its current epoch.
     if entry.last_offset >= 0 {
         write!(
             out,
@@ -81,7 +81,7 @@ fn print(entry: &ProducerEntry, out: &mut dyn Output) -> Result<()> {
 }
 
 fn object(file: &str, entry: &ProducerEntry) -> Object {
-    // There may be no batch of the producer in its epoch, and no transaction.
+    // The producer may have no batch in its current epoch, and no open transaction.
     let known = |offset: i64| Some(offset).filter(|offset| *offset >= 0);
     let has_batch = known(entry.last_offset).is_some();
     Object::new()
@@ -96,7 +96,7 @@ fn object(file: &str, entry: &ProducerEntry) -> Object {
         .with("lastOffset", known(entry.last_offset))
 }
 
-/// Before 0 comes the largest sequence.
+/// Returns the first sequence number of the last batch. The number before 0 is `i32::MAX`.
 const fn first_sequence(entry: &ProducerEntry) -> i32 {
     let first = entry.last_sequence.wrapping_sub(entry.offset_delta);
     if entry.last_sequence < entry.offset_delta {

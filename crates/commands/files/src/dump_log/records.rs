@@ -1,4 +1,4 @@
-//! The records of a batch: what goes with them, and what is in them.
+//! Prints the records of a batch, with their metadata, keys and values.
 
 use anyhow::{Result, bail};
 use protocol::compression::{Codec, Decompressor};
@@ -19,12 +19,11 @@ use super::text;
 pub(super) struct RecordPrinter<'a> {
     shown: &'a ShownRecords,
     file: &'a str,
-    /// The offset of the record before.
+    /// The offset of the previous record.
     last_offset: i64,
 }
 
 impl<'a> RecordPrinter<'a> {
-    /// For the log `file`.
     pub(super) const fn new(shown: &'a ShownRecords, file: &'a str) -> Self {
         let last_offset = -1;
         Self { shown, file, last_offset }
@@ -147,7 +146,7 @@ impl<'a> RecordPrinter<'a> {
     }
 }
 
-/// The largest timestamp of its records in milliseconds, -1 if there is none.
+/// Returns the largest timestamp of the batch's records, or -1 if there is none.
 pub(super) fn max_timestamp_ms(
     batch: &LoadedBatch<'_>,
     decompressor: &mut Decompressor,
@@ -168,8 +167,8 @@ pub(super) fn max_timestamp_ms(
     Ok(largest)
 }
 
-/// The records of a batch, if it has any. Compressed ones are all sound, as in Kafka, which reads
-/// them at once; of others each is looked at when its turn comes.
+/// Returns the records of a batch, if it has any. As in Kafka, all records of a compressed batch
+/// are validated first. An uncompressed record is validated only when the caller reaches it.
 fn walk<'b>(
     batch: &CurrentBatch<'b>,
     decompressor: &'b mut Decompressor,
@@ -190,7 +189,7 @@ fn walk<'b>(
     Ok(Some(walk))
 }
 
-/// The sequence of a record, which goes on from that of its batch.
+/// Returns the sequence number of a record, which counts from the base sequence of its batch.
 pub(super) const fn sequence(header: &BatchHeader, record: &RecordView<'_>) -> i32 {
     if header.base_sequence < 0 {
         return -1;

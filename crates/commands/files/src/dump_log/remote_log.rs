@@ -1,4 +1,4 @@
-//! Records of `__remote_log_metadata` in words.
+//! Formats the records of `__remote_log_metadata` as text.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +11,6 @@ use protocol::{Collect, Uuid};
 
 use super::decoder::RecordBytes;
 
-/// The text of a record.
 pub(super) fn describe(record: &RecordBytes<'_>) -> String {
     let decoded = decode(record.value);
     decoded

@@ -1,6 +1,6 @@
-//! Logs and metadata snapshots: their batches one by one.
+//! Reads and prints the batches of a log segment or a metadata snapshot, one batch at a time.
 //!
-//! Not the job of this module: the records in a batch, and batches from before Kafka 0.11.
+//! The module `records` prints the records within a batch.
 
 use anyhow::{Context, Result, bail};
 use protocol::compression::Decompressor;
@@ -15,14 +15,14 @@ use super::findings::Findings;
 use super::objects;
 use super::records::RecordPrinter;
 
-/// Bytes up to the magic, which tells how to go on.
+/// The size of a batch up to and including the magic byte, which determines the format of the rest.
 const START_SIZE_BYTES: u64 = 17;
-/// Bytes that the length of a batch does not count.
+/// The size of the offset and length fields, which the length of a batch does not include.
 const LENGTH_OVERHEAD: u64 = 12;
-/// The shortest message there ever was, in bytes after its length.
+/// The smallest valid value of the length field, in any message format.
 const LENGTH_MIN: i32 = 14;
 
-/// Batches in a part of a log, from its start on.
+/// A scan over the batches in a byte range of a segment.
 #[derive(Debug)]
 pub(super) struct BatchScan<'a> {
     log: &'a OpenFile,
@@ -30,17 +30,16 @@ pub(super) struct BatchScan<'a> {
     end: u64,
 }
 
-/// Where a batch is and what its first bytes say.
+/// The position of a batch, and the fields in its first bytes.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct FoundBatch {
     pub(super) position: u64,
-    /// Bytes of the whole batch, which the file has.
+    /// The size of the whole batch in bytes. The file contains all of these bytes.
     pub(super) size: u64,
     pub(super) offset: i64,
     pub(super) magic: i8,
 }
 
-/// A batch in memory.
 #[derive(Debug)]
 pub(super) enum LoadedBatch<'b> {
     Legacy(LegacyMessage<'b>),
@@ -52,7 +51,7 @@ pub(super) enum LoadedBatch<'b> {
 pub(super) struct CurrentBatch<'b> {
     pub(super) header: BatchHeader,
     magic: i8,
-    /// All of its bytes, and a whole header where the batch is shorter than that.
+    /// All bytes of the batch. If the batch is shorter than a header, later bytes fill the header.
     bytes: &'b [u8],
     size: usize,
 }
@@ -102,7 +101,7 @@ pub(super) fn dump(
     Ok(())
 }
 
-/// The first line about a file: the offset in its name.
+/// Returns the first line of a file's output, which has the offset in the file's name.
 fn beginning(file: &DumpedFile) -> Result<String> {
     let name = file.file_name();
     Ok(if name.ends_with(".log") {
@@ -170,13 +169,12 @@ fn print_header(header: &BatchHeader, out: &mut dyn Output) -> Result<()> {
     Ok(())
 }
 
-/// A number that may be missing, as Java prints it.
+/// Formats a number as Java prints an `OptionalLong`.
 pub(super) fn optional(number: Option<i64>) -> String {
     number
         .map_or_else(|| "OptionalLong.empty".to_owned(), |number| format!("OptionalLong[{number}]"))
 }
 
-/// Kafka's name of a kind of timestamps.
 pub(super) fn timestamp_type_name(kind: impl Into<Option<TimestampType>>) -> &'static str {
     match kind.into() {
         None => "NoTimestampType",
@@ -199,12 +197,12 @@ impl<'a> BatchScan<'a> {
         Ok(Self { log, position, end })
     }
 
-    /// The next whole batch.
+    /// Returns the next batch, or `None` if no complete batch remains.
     pub(super) fn next(&mut self) -> Result<Option<FoundBatch>> {
         let Some(remaining) = self.end.checked_sub(self.position + START_SIZE_BYTES) else {
             return Ok(None);
         };
-        // As in Kafka, a batch that ends with its magic is none.
+        // As in Kafka, bytes that end with the magic byte do not count as a batch.
         if remaining == 0 {
             return Ok(None);
         }
@@ -234,7 +232,6 @@ impl<'a> BatchScan<'a> {
 }
 
 impl FoundBatch {
-    /// Reads it into `buffer`.
     pub(super) fn load<'b>(
         &self,
         log: &OpenFile,
@@ -247,7 +244,7 @@ impl FoundBatch {
             let message = LegacyMessage::new(self.offset, &buffer[LENGTH_OVERHEAD as usize..]);
             return message.map(LoadedBatch::Legacy).with_context(|| self.place(log));
         }
-        // A length too small for a header does not keep Kafka from reading one.
+        // Kafka reads a whole header even if the length of the batch is too small for a header.
         buffer.resize(size.max(BatchHeader::SIZE), 0);
         log.read_at(buffer, self.position)?;
         Ok(LoadedBatch::Current(CurrentBatch {
@@ -258,7 +255,6 @@ impl FoundBatch {
         }))
     }
 
-    /// The offset of its last record.
     pub(super) fn last_offset(&self, log: &OpenFile) -> Result<i64> {
         if self.is_legacy() {
             return Ok(self.offset);
@@ -268,18 +264,18 @@ impl FoundBatch {
         Ok(header(&bytes)?.last_offset())
     }
 
-    /// Whether it is from before there were batches.
+    /// Whether this is a legacy message, from before Kafka 0.11.
     const fn is_legacy(&self) -> bool {
         self.magic < BatchHeader::MAGIC
     }
 
-    /// For messages.
+    /// Describes the location of the batch for an error message.
     pub(super) fn place(&self, log: &OpenFile) -> String {
         format!("read {} at position {}", log.path().display(), self.position)
     }
 }
 
-/// The header at the start of `bytes`, whatever it says about its format and its length.
+/// Decodes the header at the start of `bytes`, and ignores its magic byte and its length.
 fn header(bytes: &[u8]) -> Result<BatchHeader> {
     let mut bytes = *bytes
         .first_chunk::<{ BatchHeader::SIZE }>()
@@ -291,7 +287,7 @@ fn header(bytes: &[u8]) -> Result<BatchHeader> {
 }
 
 impl<'b> CurrentBatch<'b> {
-    /// The records as they are stored.
+    /// Returns the bytes of the records, which may be compressed.
     pub(super) fn payload(&self) -> Result<&'b [u8]> {
         let payload = self.bytes.get(BatchHeader::SIZE..self.size);
         payload.with_context(|| {

@@ -1,4 +1,4 @@
-//! The entries of an index, which all have the same size.
+//! Reads the fixed-size entries of an index file.
 
 use std::cell::RefCell;
 
@@ -6,7 +6,7 @@ use anyhow::Result;
 
 use super::file::OpenFile;
 
-/// So many bytes are read at once.
+/// The maximum number of bytes in one read.
 const BLOCK_BYTES: u64 = 4096;
 
 /// The entries of `SIZE` bytes that a file holds.
@@ -32,7 +32,7 @@ impl<const SIZE: usize> Slots<SIZE> {
         !self.file.size().is_multiple_of(SIZE as u64)
     }
 
-    /// The bytes of one of them.
+    /// Returns the bytes of the entry at `index`.
     pub(super) fn read(&self, index: u64) -> Result<[u8; SIZE]> {
         let position = index * SIZE as u64;
         let (start, block) = &mut *self.block.borrow_mut();
@@ -53,8 +53,8 @@ impl<const SIZE: usize> Slots<SIZE> {
         Ok(entry)
     }
 
-    /// The first of the entries from `start` to `end` that is not `before`, or `end`. All entries
-    /// behind it are not, either.
+    /// Finds by binary search the first entry in `start..end` for which `before` is false, or else
+    /// returns `end`. `before` must also be false for all later entries.
     pub(super) fn partition_point_from(
         &self,
         start: u64,

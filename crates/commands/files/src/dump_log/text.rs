@@ -1,7 +1,7 @@
-//! Bytes as text, the way Java reads UTF-8.
+//! Decodes UTF-8 as Java does.
 
-/// The text of bytes. Those that are not UTF-8 become U+FFFD. Half of a surrogate pair is one such
-/// character in Java, where Rust would make one of each of its bytes.
+/// Converts bytes to text, and replaces invalid sequences with U+FFFD. Java replaces an encoded
+/// surrogate with one such character, whereas Rust would replace each of its bytes.
 pub(super) fn of_bytes(bytes: &[u8]) -> String {
     let mut text = String::with_capacity(bytes.len());
     let mut position = 0;

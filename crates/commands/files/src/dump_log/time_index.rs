@@ -1,8 +1,7 @@
-//! The time index of a log, and whether each entry has the largest timestamp of the batch that it
-//! names.
+//! Prints a time index, and checks that each entry has the largest timestamp of its batch.
 //!
-//! An entry is a timestamp i64 and a relative offset i32. As with the offset index, zeros behind
-//! the last entry are none.
+//! An entry consists of a timestamp (i64) and a relative offset (i32). As in the offset index, the
+//! zeros after the last entry are not entries.
 
 use anyhow::{Context, Result, ensure};
 use protocol::compression::Decompressor;
@@ -31,7 +30,6 @@ struct TimeIndex {
     slots: Slots<ENTRY_SIZE>,
 }
 
-/// Prints a time index.
 pub(super) fn dump(
     file: &DumpedFile,
     arguments: &DumpArguments,
@@ -80,7 +78,7 @@ pub(super) fn dump(
     Ok(())
 }
 
-/// Entries one by one beside the log.
+/// Compares the entries of the index with the log, one entry at a time.
 struct Comparison<'a> {
     name: &'a str,
     log: &'a OpenFile,
@@ -114,7 +112,7 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// Fails, as Kafka does, if something that can be no batch follows.
+    /// Scans the rest of the log. Fails, as Kafka does, if a batch has an impossible length.
     fn check_log_from(&self, offset: i64) -> Result<()> {
         let position = self.offset_index.position_before(offset)?;
         let mut scan = BatchScan::new(self.log, position, u64::MAX)?;
@@ -122,7 +120,7 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// The first batch that ends with `offset` or a later one, and the offset it ends with.
+    /// Returns the first batch whose last offset is at least `offset`, and that last offset.
     fn batch_from(&self, offset: i64) -> Result<Option<(FoundBatch, i64)>> {
         let position = self.offset_index.position_before(offset)?;
         let mut scan = BatchScan::new(self.log, position, u64::MAX)?;

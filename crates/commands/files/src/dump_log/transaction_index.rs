@@ -1,7 +1,7 @@
-//! The aborted transactions of a segment.
+//! Prints a transaction index, which lists the aborted transactions of a segment.
 //!
-//! An entry is a version i16, then as i64 the producer id, the first offset, the last offset and
-//! the last stable offset at the end of the transaction.
+//! An entry consists of a version (i16) and four i64 values: the producer id, the first offset, the
+//! last offset, and the last stable offset at the end of the transaction.
 
 use std::io::ErrorKind;
 
@@ -16,7 +16,7 @@ use super::slots::Slots;
 
 const ENTRY_SIZE: usize = 34;
 
-/// Prints a transaction index. A missing one is empty, as it is when nothing was aborted.
+/// Prints an index. A missing file counts as empty, because a segment without aborts has none.
 pub(super) fn dump(file: &DumpedFile, out: &mut dyn Output) -> Result<()> {
     file.base_offset()?;
     let slots: Slots<ENTRY_SIZE> = match file.open() {
@@ -24,12 +24,12 @@ pub(super) fn dump(file: &DumpedFile, out: &mut dyn Output) -> Result<()> {
         Err(error) if is_io_error(&error, ErrorKind::NotFound) => return Ok(()),
         Err(error) => return Err(error),
     };
-    // As in Kafka nothing is printed unless all of it can be.
+    // As in Kafka, nothing is printed unless all entries are valid.
     let mut entries = Vec::new();
     for slot in 0..slots.count() {
         let entry = slots.read(slot)?;
         let mut reader = Reader::new(&entry);
-        // Kafka takes the first byte of the two for the version.
+        // Kafka reads only the first of the two bytes as the version.
         let version = reader.i8()?;
         reader.i8()?;
         ensure!(version <= 0, "read {file}: entry {slot} has the unknown version {version}");

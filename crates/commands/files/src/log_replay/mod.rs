@@ -53,7 +53,7 @@ pub const TOOL: Tool = Tool {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, the saved records cannot be read, or a record is rejected.
+/// Fails if the arguments are invalid, the saved records cannot be read, or a record is rejected.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let parsed = TOOL.read(&call.program, &call.arguments)?;
     let directories = Vec::from_iter(parsed.values.all("directory").map(Path::new));

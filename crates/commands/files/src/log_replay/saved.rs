@@ -47,10 +47,8 @@ pub(super) struct Batches<'a> {
 }
 
 impl SavedSegments {
-    /// Reads every batch once.
-    ///
-    /// # Errors
-    /// When a directory has no segment, a batch is damaged, or an offset was saved twice.
+    /// Reads every batch once. Fails if a directory has no segment, a batch is damaged, or an
+    /// offset was saved twice.
     pub(super) fn open(directories: &[&Path]) -> Result<Self> {
         let mut segments = Vec::new();
         for directory in directories {
@@ -120,10 +118,8 @@ impl<'a> Batches<'a> {
         Self { paths, skipped, file: None, next_offset: 0, header: None, buffer, decompressor }
     }
 
-    /// Maps the records of the next batch that is not skipped.
-    ///
-    /// # Errors
-    /// When a file cannot be read, or a batch is damaged.
+    /// Maps the records of the next batch that is not skipped. Fails if a file cannot be read or a
+    /// batch is damaged.
     pub(super) fn next<T>(&mut self, map: impl Fn(&RecordView<'_>) -> T) -> Result<Option<Vec<T>>> {
         while let Some(path) = self.read_batch()? {
             let records = self.decode(&map).with_context(|| format!("read {}", path.display()))?;

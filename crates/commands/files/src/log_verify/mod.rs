@@ -1,10 +1,10 @@
-//! `klamm log verify`: checks all files of partitions, without changing them, and tells what is
-//! wrong. It takes the place of Kafka's `kafka-replica-verification`, which compared what replicas
-//! answer over the network.
+//! `klamm log verify` checks all files of partitions without changing them, and reports the
+//! problems. The command replaces Kafka's `kafka-replica-verification`, which compared the
+//! responses of replicas over the network.
 //!
-//! Not the job of this module: what is right, which the crates `storage` and `raft` know, and
-//! mending. Damaged records come back from another replica once the partition's directory is
-//! removed; the other files are made again at the next start.
+//! The crates `storage` and `raft` implement the checks. The command repairs nothing. If an
+//! operator removes a partition's directory, the broker copies the damaged records from another
+//! replica. The node rebuilds the other files at its next start.
 
 mod report;
 mod snapshots;
@@ -66,7 +66,7 @@ pub static TOOL: Subcommand = Subcommand {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or a directory cannot be read.
+/// Fails if the arguments are invalid or a directory cannot be read.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
@@ -88,10 +88,10 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let report =
         runtime.context("start runtime")?.block_on(verify(&directories, threads, &topics))?;
     if report.is_empty() {
-        // A slip in an argument must not look like sound data.
+        // A mistyped argument must not produce a report that the data is intact.
         let is_log_directory = |path: &PathBuf| path.join(MetaProperties::FILE_NAME).exists();
-        if let Some(stranger) = directories.iter().find(|path| !is_log_directory(path)) {
-            bail!("verify logs: {} is not a log directory", stranger.display());
+        if let Some(unformatted) = directories.iter().find(|path| !is_log_directory(path)) {
+            bail!("verify logs: {} is not a log directory", unformatted.display());
         }
         if let Some(pattern) = values.last("topic") {
             bail!("verify logs: there is no partition of a topic `{pattern}`");
@@ -105,7 +105,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Reads one log directory after the other, of each several partitions at a time.
+/// Verifies one log directory at a time, and several partitions of that directory concurrently.
 async fn verify(
     directories: &[PathBuf],
     threads: NonZeroUsize,

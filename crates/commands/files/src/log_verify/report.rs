@@ -1,4 +1,4 @@
-//! Findings of the check as rows, and the rows as text or JSON.
+//! Collects the findings of the verification, and formats them as text or JSON.
 
 use std::path::Path;
 
@@ -21,17 +21,16 @@ pub(super) struct PartitionRow {
     segment_count: usize,
     batch_count: u64,
     size_bytes: u64,
-    /// At the end, of an append that is under way or was cut short.
+    /// The bytes at the end of the log that belong to an append in progress or an interrupted one.
     unfinished_bytes: u64,
 }
 
-/// Something that is wrong.
 #[derive(Debug, PartialEq, Eq)]
 pub(super) struct FaultRow {
     /// The file, or the directory.
     path: String,
     what: String,
-    /// Whether records are lost or damaged; everything else can be made again from them.
+    /// Whether records are lost or damaged. All other files can be rebuilt from the records.
     is_in_records: bool,
 }
 
@@ -43,12 +42,11 @@ struct Sums {
 }
 
 impl Report {
-    /// Whether nothing was read and nothing is wrong.
     pub(super) fn is_empty(&self) -> bool {
         self.partitions.is_empty() && self.faults.is_empty()
     }
 
-    /// Adds a partition, or why its files could not be read.
+    /// Adds the result of a partition, or the error that prevented reading its files.
     pub(super) fn add(&mut self, directory: &Path, verified: Result<Verified, DiskError>) {
         let shown = directory.display().to_string();
         let verified = match verified {
@@ -78,8 +76,8 @@ impl Report {
         self.faults.is_empty()
     }
 
-    /// A line for each fault and a last one for all; before them one for each partition if
-    /// `is_verbose`.
+    /// Returns a line for each fault, and a summary line. If `is_verbose`, a line for each
+    /// partition comes first.
     pub(super) fn text(&self, is_verbose: bool) -> String {
         let mut text = String::new();
         let shown = self.partitions.iter().filter(|_| is_verbose);
@@ -100,7 +98,7 @@ impl Report {
         text
     }
 
-    /// The same as JSON.
+    /// Returns the rows of `text` as JSON objects.
     pub(super) fn objects(&self, is_verbose: bool) -> impl Iterator<Item = Object> {
         let shown = self.partitions.iter().filter(move |_| is_verbose);
         let sums = self.sums();
@@ -186,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn partitions_are_told_of_when_that_is_asked_for() {
+    fn partitions_are_listed_only_in_verbose_output() {
         let report = Report { partitions: vec![row(0), row(12)], faults: Vec::new() };
         let last = "Checked 2 partitions, 4 segments, 14 batches, 1800 bytes: no problems found.\n";
         assert_eq!(report.text(false), last);

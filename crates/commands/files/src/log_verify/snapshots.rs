@@ -1,5 +1,5 @@
-//! The snapshots of the metadata log, and the records that a cluster begins with: batches in files
-//! of their own.
+//! Verifies the snapshots of the metadata log, and the bootstrap records of a new cluster. Both
+//! consist of batches that are stored outside the log's segments.
 
 use std::path::Path;
 
@@ -10,13 +10,11 @@ use storage::disk::{self, Disk};
 
 use super::report::Report;
 
-/// More than any cluster has of metadata.
+/// The size limit of a snapshot, which exceeds the metadata of any cluster.
 const SIZE_MAX: usize = 2 << 30;
 
-/// Checks those in a log directory; most have none.
-///
-/// # Errors
-/// When the disk fails.
+/// Checks the snapshots and bootstrap records in a log directory. Most directories have none.
+/// Returns an error only if the disk fails.
 pub(super) async fn verify(disk: &dyn Disk, log_dir: &Path, report: &mut Report) -> Result<()> {
     if let Err(error) = read_bootstrap(disk, log_dir).await {
         report.add_fault(log_dir.display().to_string(), error.to_string(), true);
@@ -28,7 +26,7 @@ pub(super) async fn verify(disk: &dyn Disk, log_dir: &Path, report: &mut Report)
             continue;
         };
         let path = directory.join(&entry.name);
-        // A node may have removed it meanwhile.
+        // A running node may have deleted the snapshot since the directory was listed.
         let bytes = match name.kind {
             SnapshotFileKind::Complete => disk::read_whole(disk, &path, SIZE_MAX).await?,
             SnapshotFileKind::Partial | SnapshotFileKind::Deleted => None,

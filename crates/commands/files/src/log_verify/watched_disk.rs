@@ -1,4 +1,4 @@
-//! A disk that tells how much of the logs on it has been read.
+//! Measures the progress of a verification by counting the bytes that are read from log segments.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -9,27 +9,27 @@ use storage::disk::{DirectoryEntry, Disk, DiskFile, DiskFuture, DiskLock, DiskSp
 use storage::names::{PartitionDirectoryName, TopicPartition};
 use terminal::Progress;
 
-/// Ends the names of files with records.
+/// The suffix of segment files.
 const LOG: &str = ".log";
 
-/// Another disk, of which it tells.
+/// A wrapper of a disk that reports reads of segment files as progress.
 #[derive(Debug)]
 pub(super) struct WatchedDisk {
     disk: Arc<dyn Disk>,
     progress: Arc<Progress>,
 }
 
-/// A log that is read from its beginning to its end.
+/// A segment file that is read from its beginning to its end.
 #[derive(Debug)]
 struct WatchedLog {
     file: Arc<dyn DiskFile>,
     progress: Arc<Progress>,
-    /// Where the reading is. What is read again does not count again.
+    /// The highest position that has been read. Bytes that are read again are not counted twice.
     position: AtomicU64,
 }
 
-/// Bytes to read in these log directories. What cannot be listed counts for nothing; the check
-/// reports it.
+/// Returns the total size of the wanted segments in these log directories. A directory that cannot
+/// be listed counts as empty, because the verification reports that error later.
 pub(super) async fn log_bytes(
     disk: &dyn Disk,
     directories: &[PathBuf],

@@ -1,6 +1,6 @@
-//! Names in as many columns as fit a terminal, filled from top to bottom.
+//! Arranges names in as many columns as fit a terminal, and fills each column from top to bottom.
 
-/// Between two columns.
+/// The number of spaces between two columns.
 const GAP: usize = 2;
 
 /// Arranges the names; one per line if the width is not known.
@@ -10,7 +10,7 @@ pub(super) fn arrange(names: &[String], width: Option<usize>) -> String {
         let rows = names.len().div_ceil(columns);
         let widths: Vec<usize> = names.chunks(rows).map(widest).collect();
         let total: usize = widths.iter().sum();
-        // The same number of columns can come up again.
+        // With this number of rows, the names may fill fewer columns, which a later attempt covers.
         (widths.len() == columns && total <= width?).then_some((rows, widths))
     });
     let (rows, widths) = fitting.unwrap_or((names.len(), vec![0]));

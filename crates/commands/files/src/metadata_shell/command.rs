@@ -1,13 +1,10 @@
-//! The table of the shell's commands with their operands.
-//!
-//! Not the job of this module: what they do.
+//! The table of the shell's commands and their operands. The module `shell` implements them.
 
 use anyhow::Result;
 use terminal::output::Output;
 
 use super::shell::Shell;
 
-/// A row of the table of commands.
 pub(super) struct Command {
     name: &'static str,
     about: &'static str,
@@ -120,10 +117,7 @@ impl Command {
         Some(format!("{name}: {about}\n\nusage: {name}{operands}\n"))
     }
 
-    /// The command of this name.
-    ///
-    /// # Errors
-    /// When there is none; the message says which it may be.
+    /// Finds the command with this name. If there is none, the error suggests other commands.
     pub(super) fn find(name: &str, is_shell: bool) -> Result<&'static Self, String> {
         let all = || COMMANDS.iter().filter(move |each| is_shell || !each.is_for_shells);
         if let Some(exact) = all().find(|each| each.name == name) {

@@ -12,7 +12,7 @@ pub(super) struct Found {
 }
 
 impl Found {
-    /// Its own name.
+    /// Returns the last name of the path, or `/` for the root.
     pub(super) fn name(&self) -> &str {
         self.path.last().map_or("/", String::as_str)
     }
@@ -22,8 +22,7 @@ impl Found {
     }
 }
 
-/// All nodes that match a path, in their order. The path begins in `directory` unless it begins
-/// with a slash.
+/// Returns all nodes that match a path, sorted by name. A relative path begins in `directory`.
 pub(super) fn find(root: Node, directory: &str, path: &str) -> Vec<Found> {
     let mut found = vec![Found { path: Vec::new(), node: root }];
     for name in names(directory, path) {
@@ -50,7 +49,7 @@ pub(super) fn find(root: Node, directory: &str, path: &str) -> Vec<Found> {
     found
 }
 
-/// The names on a path from the root on; `..` removes the one before it.
+/// Resolves a path to its names, starting at the root. `..` removes the preceding name.
 pub(super) fn names(directory: &str, path: &str) -> Vec<String> {
     let full = match path.starts_with('/') {
         true => path.to_owned(),
@@ -66,7 +65,7 @@ pub(super) fn names(directory: &str, path: &str) -> Vec<String> {
     names
 }
 
-/// The pattern for a name; none if the name is literal, as one with unpaired braces is.
+/// Compiles a name to a pattern. Returns `None` for a literal name, or if the braces are unpaired.
 fn pattern(name: &str) -> Option<Regex> {
     if !name.contains(['*', '?', '{']) {
         return None;

@@ -1,8 +1,9 @@
 //! `klamm metadata-shell` (`kafka-metadata-shell`): shows the metadata of a cluster as files in
 //! directories, from a snapshot or the log.
 //!
-//! Departures from Kafka's tool: nothing is locked, so that it also works beside a node;
-//! `--directory` takes all there is instead of one file. `local` is about this program.
+//! Unlike Kafka's tool, this tool takes no lock, so it also works while the node is running.
+//! `--directory` reads all metadata of a log directory instead of one file. The shell's directory
+//! `local` describes this program.
 
 mod columns;
 mod command;
@@ -54,7 +55,7 @@ pub static TOOL: Subcommand = Subcommand {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or the metadata cannot be read.
+/// Fails if the arguments are invalid or the metadata cannot be read.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (parsed, command) = TOOL.parse_with_words(&call.program, &call.arguments)?;
     let values = match parsed {

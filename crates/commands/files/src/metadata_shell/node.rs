@@ -1,9 +1,9 @@
 //! The nodes that the shell shows: directories with named children, and files with a line of text.
 //!
-//! Not the job of this module: which nodes there are.
+//! The module `tree` builds these nodes from a metadata image.
 //!
-//! Invariant: children are made when they are asked for, so that looking at one topic does not
-//! print them all.
+//! Invariant: the children of a directory are created on demand, so that viewing one topic does not
+//! format all topics.
 
 use std::fmt;
 use std::io::{self, Write};

@@ -1,5 +1,5 @@
-//! Brokers, controllers, partitions, access control entries and secrets in the notation of Kafka's
-//! shell: each on one line, with the names of its fields.
+//! Formats brokers, controllers, partitions, ACLs and secrets as Kafka's shell does: each on one
+//! line, with the names of its fields.
 
 use java::text::{list, optional};
 use metadata::image::{
@@ -120,7 +120,7 @@ pub(super) fn delegation_token(token: &DelegationTokenRecord) -> String {
     )
 }
 
-/// Name, host, port and security protocol of each, in the order of the names.
+/// Formats endpoints, sorted by name. Each has a name, a host, a port and a security protocol.
 fn listeners<'a>(endpoints: impl Iterator<Item = (&'a str, &'a str, u16, i16)>) -> String {
     let mut endpoints: Vec<_> = endpoints.collect();
     endpoints.sort_unstable();
@@ -135,7 +135,7 @@ fn listeners<'a>(endpoints: impl Iterator<Item = (&'a str, &'a str, u16, i16)>) 
     texts.collect::<Vec<_>>().join(", ")
 }
 
-/// Name, lowest and highest level of each, in the order of the names.
+/// Formats features, sorted by name. Each has a name, a lowest level and a highest level.
 fn feature_levels<'a>(features: impl Iterator<Item = (&'a str, i16, i16)>) -> String {
     let mut features: Vec<_> = features.collect();
     features.sort_unstable();

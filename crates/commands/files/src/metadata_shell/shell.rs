@@ -1,6 +1,4 @@
-//! The state of the shell, and its commands.
-//!
-//! Not the job of this module: where lines come from.
+//! Holds the state of the shell, and implements its commands. The caller reads the input.
 
 use anyhow::Result;
 use metadata::image::MetadataReader;
@@ -18,7 +16,7 @@ use super::{columns, tree};
 pub(super) struct Shell {
     metadata: MetadataReader,
     directory: String,
-    /// The history; none for a single command.
+    /// The history, or `None` if the shell runs a single command.
     lines: Option<Vec<String>>,
     /// The width of the terminal, if there is one.
     width: Option<usize>,
@@ -26,12 +24,11 @@ pub(super) struct Shell {
 }
 
 impl Shell {
-    /// A shell for a single command.
     pub(super) fn for_one_command(metadata: MetadataReader) -> Self {
         Self { metadata, directory: "/".to_owned(), lines: None, width: None, is_done: false }
     }
 
-    /// A shell for lines; `width` is that of the terminal, if there is one.
+    /// Creates an interactive shell. `width` is the width of the terminal, if there is one.
     pub(super) fn for_lines(metadata: MetadataReader, width: Option<usize>) -> Self {
         Self { lines: Some(Vec::new()), width, ..Self::for_one_command(metadata) }
     }
@@ -50,7 +47,7 @@ impl Shell {
         Ok(self.is_done)
     }
 
-    /// Runs a command. Errors in it are printed, as in Kafka's shell.
+    /// Runs a command. As in Kafka's shell, a user's mistake is printed and is not a failure.
     pub(super) fn run(&mut self, words: &[String], out: &mut dyn Output) -> Result<()> {
         let end = words.iter().rposition(|word| !word.is_empty());
         let Some((name, operands)) = end.and_then(|end| words[..=end].split_first()) else {

@@ -1,7 +1,7 @@
 //! The tree that the shell shows: `image`, which is the metadata, and `local`, the shell itself.
 //!
-//! Departure from Kafka's shell: quotas of a default user, client or address show their values.
-//! There they have the same name, in which the default is left out, and nothing below it.
+//! Unlike Kafka's shell, this shell shows the quota values of a default user, client or address.
+//! Kafka's shell shows the same name, which omits the default, but shows no children.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use metadata::image::{
 use super::node::Node;
 use super::registrations;
 
-/// The root, over metadata as of some place in the log.
+/// Returns the root directory for an image. `provenance` is the image's position in the log.
 pub(super) fn root(image: &MetadataImage, provenance: Option<Provenance>) -> Node {
     let image = image.clone();
     Node::directory(move || {
@@ -208,7 +208,7 @@ fn topic(image: &Arc<TopicImage>) -> Node {
     })
 }
 
-/// The position in the log up to which the metadata was read; empty before the first record.
+/// Formats the log position up to which the metadata was read. All values are -1 for an empty log.
 fn provenance_text(provenance: Option<Provenance>) -> String {
     let provenance =
         provenance.unwrap_or(Provenance { offset: -1, epoch: -1, appended_wall_ms: -1 });

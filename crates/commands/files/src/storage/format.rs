@@ -1,8 +1,8 @@
 //! `klamm storage format`: formats the log directories of a configuration for a node of a new
 //! cluster.
 //!
-//! Departures from Kafka: a directory that cannot be read fails the whole command, where Kafka
-//! formats the others.
+//! Unlike in Kafka, an unreadable directory fails the whole command. Kafka's tool formats the other
+//! directories.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -23,7 +23,6 @@ use terminal::json_line::Object;
 use terminal::output::Output;
 use terminal::warn;
 
-/// Formats the directories, and prints the result.
 pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Result<ExitCode> {
     let config = configuration(config)?;
     daemon::formatting::check_directory_names(&config)?;
@@ -51,7 +50,7 @@ pub(super) fn run(config: &Path, values: &Values, out: &mut dyn Output) -> Resul
     }
     let disk = disk::for_command();
     let formatted = runtime::block_on(quorum::format(disk.as_ref(), &options))?;
-    let formatted = formatted.map_err(as_kafka_says)?;
+    let formatted = formatted.map_err(with_kafkas_message)?;
     print(&formatted, &plan, out)?;
     let is_new_cluster = config.node.roles.controller && !values.has("no-initial-controllers");
     if is_new_cluster && !formatted.formatted.is_empty() && users.is_empty() {
@@ -187,7 +186,7 @@ fn kind_of(path: &Path, plan: &FormatPlan<'_>) -> &'static str {
     }
 }
 
-fn as_kafka_says(error: FormatError) -> anyhow::Error {
+fn with_kafkas_message(error: FormatError) -> anyhow::Error {
     match error {
         FormatError::AlreadyFormatted { path } => anyhow!(
             "Log directory {} is already formatted. Use --ignore-formatted to ignore this \

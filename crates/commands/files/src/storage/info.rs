@@ -36,7 +36,7 @@ pub(super) fn run(config: &Path, out: &mut dyn Output) -> Result<ExitCode> {
     let directories = node_files::directories(&config);
     let disk = disk::for_command();
     let findings = runtime::block_on(async {
-        let mut findings = look_at(disk.as_ref(), &directories).await;
+        let mut findings = inspect(disk.as_ref(), &directories).await;
         if findings.problems.is_empty() {
             let location = NodeDirectories::check_location(disk.as_ref(), &config);
             let problem = location.await.err().map(|error| error.to_string());
@@ -51,10 +51,10 @@ pub(super) fn run(config: &Path, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-async fn look_at(disk: &dyn Disk, directories: &[PathBuf]) -> Findings {
+async fn inspect(disk: &dyn Disk, directories: &[PathBuf]) -> Findings {
     let mut findings = Findings::default();
     for path in directories {
-        if let Err(problem) = findings.look_at(disk, path).await {
+        if let Err(problem) = findings.inspect(disk, path).await {
             findings.problems.push(problem);
         }
     }
@@ -70,7 +70,7 @@ async fn look_at(disk: &dyn Disk, directories: &[PathBuf]) -> Findings {
 }
 
 impl Findings {
-    async fn look_at(&mut self, disk: &dyn Disk, path: &Path) -> Result<(), String> {
+    async fn inspect(&mut self, disk: &dyn Disk, path: &Path) -> Result<(), String> {
         let shown = path.display();
         match fs::metadata(path) {
             Err(_) => return Err(format!("{shown} does not exist")),

@@ -160,7 +160,7 @@ const RELEASE_VERSION: OptionSpec = OptionSpec {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong or the directories are not as they should be.
+/// Fails if the arguments are invalid, or the directories cannot be read, formatted or restored.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (subcommand, values) = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { subcommand, values } => (subcommand, values),

@@ -3,7 +3,7 @@
 //!
 //! Invariants:
 //! - No command writes to the bucket.
-//! - They choose a partition's history as a restoring broker does.
+//! - The commands choose a partition's history in the same way as a restoring broker.
 
 pub mod list;
 pub mod read;
@@ -28,7 +28,7 @@ use tier::notes::RestoreNote;
 use tier::recovery::{Candidates, History};
 use tier::{Layout, Link, PartitionName, RemotePartition};
 
-/// The partitions whose manifests are read at a time.
+/// The maximum number of partitions whose manifests are read concurrently.
 const PARTITION_COUNT_MAX: usize = 16;
 
 const URL: OptionSpec =
@@ -57,9 +57,9 @@ struct Topic {
 /// The objects of one partition.
 struct Partition {
     name: PartitionName,
-    /// None if it has no complete segment.
+    /// `None` if the partition has no complete segment.
     history: Option<(History, DownloadedIndex)>,
-    /// The faults of its manifests and of its last segments.
+    /// The faults of the partition's manifests and of its last segments.
     faults: Vec<String>,
 }
 
@@ -129,8 +129,8 @@ fn check_unique(topics: &[Topic]) -> Result<()> {
     Ok(())
 }
 
-/// Reports the incomplete segments that no gap reveals. A segment without a manifest may also be an
-/// upload in progress, but not if it begins before the first manifest does.
+/// Reports the incomplete segments that no gap in the offsets reveals. A segment without a manifest
+/// may be an upload in progress, so it is a fault only if it begins before the first manifest.
 fn missing_objects(listing: &Listing) -> Vec<String> {
     let manifests = || listing.keys().filter(|key| Layout::is_manifest(key));
     let incomplete =
@@ -144,12 +144,13 @@ fn missing_objects(listing: &Listing) -> Vec<String> {
 }
 
 impl Topic {
-    /// Returns `None` if the store has no note, because Kafka or an earlier release has written it.
+    /// Returns `None` if there is no restore note, as in a store of Kafka or an earlier release.
     fn noted_partition_count(&self) -> Option<i32> {
         self.notes.values().flatten().map(|note| note.partition_count).max()
     }
 
-    /// A directory keeps the empty folders of a deleted topic.
+    /// Whether the topic has any object. A store in a local directory keeps the empty folders of a
+    /// deleted topic.
     async fn has_objects(&self, bucket: &Bucket) -> Result<bool> {
         for folder in bucket.children(&self.folder).await? {
             if !bucket.children(&folder).await?.is_empty() {
@@ -231,7 +232,7 @@ impl Partition {
         self.faults.iter().cloned().chain(gaps).collect()
     }
 
-    /// The producer ids and first offsets of the transactions that are open at its end.
+    /// The producer ids and first offsets of the transactions that are open at the partition's end.
     fn open_transactions(&self) -> Vec<(i64, Offset)> {
         let producers = self.history.iter().flat_map(|(_, index)| index.producers.producers());
         producers

@@ -1,7 +1,6 @@
 //! `klamm tier read`: prints the records of a topic from the bucket.
 //!
-//! Invariant: it prints all records in order, or ends with an error at the first one that it
-//! cannot.
+//! Invariant: the command prints all records in order, or fails at the first unreadable record.
 
 use std::collections::BTreeMap;
 use std::ops::ControlFlow;
@@ -121,7 +120,8 @@ impl Reader<'_> {
         partition.faults.first().map_or(Ok(ControlFlow::Continue(())), |fault| bail!("{fault}"))
     }
 
-    /// The marker of a transaction may be in any later segment.
+    /// Collects the aborted and open transactions first, because the marker of a transaction may be
+    /// in any later segment.
     async fn find_skipped(&mut self, partition: &Partition, links: &[Link]) -> Result<()> {
         self.skipped.clear();
         self.skipped

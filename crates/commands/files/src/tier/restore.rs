@@ -1,4 +1,4 @@
-//! `klamm tier restore`: brings topics back from the bucket, with their ids and offsets.
+//! `klamm tier restore`: restores topics from the bucket, with their ids and offsets.
 //!
 //! The command only creates each topic, as `metadata::restore::TopicRestore` describes. The leaders
 //! then record the segments from their manifests, and continue after them.
@@ -62,7 +62,7 @@ pub const CONTROL: Control = Control {
 };
 
 /// The time for which the command waits while no further partition gets a leader.
-const PATIENCE: Duration = Duration::from_secs(300);
+const LEADER_TIMEOUT: Duration = Duration::from_secs(300);
 const POLL_INTERVAL: Duration = Duration::from_millis(200);
 
 /// A restored partition, without its segments.
@@ -271,7 +271,7 @@ fn summary(partition: &Partition) -> Option<Summary> {
 
 async fn wait_for_leaders(admin: &Admin, summaries: &[Summary]) -> Result<()> {
     let mut waiting = Vec::from_iter(summaries);
-    let mut deadline = Instant::now() + PATIENCE;
+    let mut deadline = Instant::now() + LEADER_TIMEOUT;
     while let Some(first) = waiting.first() {
         let name = &first.name;
         ensure!(
@@ -285,7 +285,7 @@ async fn wait_for_leaders(admin: &Admin, summaries: &[Summary]) -> Result<()> {
             |it| !matches!(ends.get(&it.name), Some(Ok(Some(end))) if end.offset >= it.end_offset),
         );
         if waiting.len() < names.len() {
-            deadline = Instant::now() + PATIENCE;
+            deadline = Instant::now() + LEADER_TIMEOUT;
         }
     }
     Ok(())

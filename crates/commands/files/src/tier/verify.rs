@@ -22,7 +22,7 @@ pub const CONTROL: Control = Control {
     operand: "",
 };
 
-/// The segments that are verified at a time.
+/// The maximum number of segments that are verified concurrently.
 const SEGMENT_COUNT_MAX: usize = 8;
 
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
@@ -60,7 +60,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// The damage of a segment. A failure of the store is an error instead.
+/// Returns the damage that is found in a segment. A failure of the store is an error instead.
 async fn check(bucket: &Bucket, source: Source) -> Result<Vec<String>> {
     let damage = |error| match error {
         TierError::Damaged(reason) => Ok(format!("the {} is damaged: {reason}", source.segment)),

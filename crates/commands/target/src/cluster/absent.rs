@@ -1,7 +1,5 @@
-//! The warning that no node answers: one line, however long a tool waits, and a second if the
-//! issuer of its credentials turns out to be the cause.
-//!
-//! Not the job of this module: trying again.
+//! Warns that no node responds. The warning is printed once, however long a tool waits. A second
+//! warning follows if the issuer of the tool's credentials turns out to be the cause.
 
 use std::cell::Cell;
 use std::path::Path;
@@ -27,12 +25,12 @@ const CHECK_LOGIN: &str = "; the node closed the connection, so its listener may
 pub(super) struct AbsentNode<'a> {
     /// The list of servers, as it was typed.
     servers: &'a str,
-    /// None if the tool waits without end.
+    /// `None` if the tool waits without a timeout.
     deadline: Option<Instant>,
     reported: Cell<Option<Cause>>,
 }
 
-/// From the least to the most specific.
+/// The causes of a failure to connect, from the least to the most specific.
 #[derive(Clone, Copy, PartialEq, PartialOrd)]
 enum Cause {
     Node,
@@ -70,7 +68,7 @@ impl<'a> AbsentNode<'a> {
         warn(format_args!("{message}"));
     }
 
-    /// Returns whether the cause is more specific than those before.
+    /// Records a cause, and returns whether it is more specific than all earlier causes.
     fn note(&self, cause: Cause) -> bool {
         let is_new = self.reported.get() < Some(cause);
         if is_new {
@@ -83,7 +81,7 @@ impl<'a> AbsentNode<'a> {
 fn message(servers: &str, left: Option<Duration>, advice: &str) -> String {
     let wait = match left {
         None => "retrying without a timeout".to_owned(),
-        // Rounded: a few milliseconds have passed since the deadline was set.
+        // The time is rounded, because a few milliseconds have passed since the deadline was set.
         Some(left) => match left.as_secs_f64().round() {
             0.0 => format!("waiting for up to {} ms", left.as_millis()),
             seconds => format!("waiting for up to {seconds} s"),
@@ -92,7 +90,7 @@ fn message(servers: &str, left: Option<Duration>, advice: &str) -> String {
     format!("cannot connect to {servers}; {wait}{advice}")
 }
 
-/// Empty unless one of the servers is this machine.
+/// Returns advice about the local nodes. The advice is empty unless a server is on this machine.
 fn local_advice(servers: &str) -> String {
     match local::running_elsewhere(servers) {
         Some(running) => format!("; on this machine, {running}"),

@@ -1,18 +1,18 @@
-//! The warning about a topic that does not exist. Producers and consumers let the broker create
-//! their topic, so that a mistyped name would go unnoticed.
+//! Warns about a topic that does not exist. Producers and consumers let the broker create their
+//! topic, so a mistyped name would otherwise go unnoticed.
 
 use client::{Cluster, topics};
 use config::nearest;
 use protocol::ErrorCode;
 use terminal::warn;
 
-/// Shorter names are similar to too many others.
+/// The minimum length of a name that gets a suggestion. Shorter names resemble too many others.
 const SIMILAR_LENGTH_MIN: usize = 4;
 
 /// Warns if there is no topic of this name, and names a similar one. Call it before any request
 /// that may create the topic.
 pub async fn warn_if_topic_is_missing(cluster: &Cluster, topic: &str) {
-    // Only a missing topic is worth the list of all topics, which may be long.
+    // The list of all topics may be long, so it is requested only if the topic is missing.
     let is_missing = |metadata: &client::Metadata| {
         let is_denied = metadata.topic_error(topic) == Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED);
         metadata.topic(topic).is_none() && !is_denied
@@ -32,7 +32,7 @@ fn warning<'a>(
     topic: &str,
     known: impl Iterator<Item = (&'a str, bool)> + Clone,
 ) -> Option<String> {
-    // A name that no topic can have is refused.
+    // The request for an invalid name fails with its own error, so no warning is needed.
     if topics::validate_name(topic).is_err() || known.clone().any(|(name, _)| name == topic) {
         return None;
     }

@@ -1,5 +1,5 @@
-//! The warning that the cluster has no active controller. Without it a tool would print stale
-//! metadata as if it were current, or wait in silence until its request times out.
+//! Warns that the cluster has no active controller. Without the warning, a tool would print stale
+//! metadata as if it were current, or would wait silently until its request times out.
 //!
 //! Admin tools check before their first request. Every tool also watches in the background, over
 //! connections of its own, for as long as it runs.
@@ -37,7 +37,8 @@ pub(super) async fn check_once(cluster: &Cluster) {
     }
 }
 
-/// Starts the watch on the current runtime. Tools that finish within seconds never see it connect.
+/// Starts periodic checks on the current runtime. The task first sleeps for a few seconds, so a
+/// short run of a tool makes no additional connection.
 pub(super) fn watch(servers: &str, properties: &Properties) {
     if !IS_WATCHED.swap(true, Ordering::Relaxed) {
         net::spawn(check_periodically(servers.to_owned(), properties.clone()));
@@ -50,13 +51,13 @@ async fn check_periodically(servers: String, properties: Properties) {
         return;
     };
     let probe = Probe::new(&cluster, SILENCE);
-    // A client that may not describe the cluster asks only once: brokers log each denial.
+    // A client that may not describe the cluster checks only once, because brokers log each denial.
     while !is_quorum_missing() && !matches!(check(&probe).await, Some(QuorumState::Unknown(_))) {
         sleep(INTERVAL).await;
     }
 }
 
-/// Warns if the quorum is missing. Returns none if no broker responds in time.
+/// Warns if the quorum is missing. Returns `None` if no broker responds in time.
 async fn check(probe: &Probe) -> Option<QuorumState> {
     let address = probe.responding_broker().await?;
     let state = describe(probe, &address).await?;

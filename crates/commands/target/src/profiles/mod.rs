@@ -107,7 +107,7 @@ impl Profile {
     /// Adds the settings of a client's file, such as its timeouts.
     ///
     /// # Errors
-    /// When the file has an address or a credential that the profile does not have.
+    /// Fails if the file has an address or a credential that the profile does not have.
     pub fn add_file(&mut self, path: &str, settings: BTreeMap<String, String>) -> Result<()> {
         for (key, value) in settings {
             if key == SERVERS {
@@ -124,7 +124,7 @@ impl Profile {
     /// Replaces the references to files and variables with their values.
     ///
     /// # Errors
-    /// When such a value cannot be read.
+    /// Fails if such a value cannot be read.
     pub fn resolve(&mut self) -> Result<()> {
         *self.settings = cluster::with_values_of_providers(std::mem::take(&mut self.settings))?;
         Ok(())
@@ -162,7 +162,7 @@ impl Profile {
     /// Checks that `source` names only brokers of this profile.
     ///
     /// # Errors
-    /// When it names another address.
+    /// Fails if `servers` contains another address.
     pub fn check_servers(&self, servers: &str, source: &str) -> Result<()> {
         let own = parse_addresses(self.servers()).unwrap_or_default();
         ensure!(
@@ -177,7 +177,7 @@ impl Profile {
     /// Checks that `source` names the profile's own registry or worker, if the profile has one.
     ///
     /// # Errors
-    /// When it names another URL.
+    /// Fails if `url` differs from the profile's URL.
     pub fn check_url(&self, service: Service, url: &str, source: &str) -> Result<()> {
         let own = self.endpoint(service).map(|endpoint| endpoint.url);
         ensure!(
@@ -193,7 +193,7 @@ impl Profile {
     /// cluster id yet, this records it.
     ///
     /// # Errors
-    /// When another cluster has the profile's address now.
+    /// Fails if another cluster now has the profile's address.
     pub fn check_cluster(&self, cluster: &Cluster) -> Result<()> {
         let (metadata, name) = (cluster.metadata(), &self.name);
         match (self.cluster_id.as_deref(), metadata.cluster_id()) {

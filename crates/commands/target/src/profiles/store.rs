@@ -26,12 +26,12 @@ const PATH_VARIABLE: &str = "KLAMM_PROFILES";
 /// The content of the file.
 pub struct Store(Value);
 
-/// Saves a profile that a command has generated from the files in its origin, and returns the name.
-/// It replaces the earlier profile from that directory, and never one from another source. A
-/// profile does not become current by this, but a replaced one stays current.
+/// Saves a profile that a command has generated from the files in the directory `origin`, and
+/// returns the name. Replaces only the earlier profile from the same directory. Saving does not
+/// make a profile current, but a replaced profile stays current.
 ///
 /// # Errors
-/// When the file of profiles cannot be read or written.
+/// Fails if the file of profiles cannot be read or written.
 pub fn register(mut profile: Profile) -> Result<String> {
     Store::change(|store| {
         let earlier = store.all().find(|stored| stored.origin == profile.origin);
@@ -48,7 +48,7 @@ impl Store {
     /// Reads the file. A user without one has no profiles.
     ///
     /// # Errors
-    /// When the file cannot be read, or is damaged.
+    /// Fails if the file cannot be read or is damaged.
     pub fn read() -> Result<Self> {
         path().map_or_else(|_| Ok(Self::empty()), |path| Self::read_from(&path))
     }
@@ -56,7 +56,7 @@ impl Store {
     /// Changes the file, unless `change` fails.
     ///
     /// # Errors
-    /// When the file cannot be read or written.
+    /// Fails if the file cannot be read or written.
     pub fn change<T>(change: impl FnOnce(&mut Self) -> Result<T>) -> Result<T> {
         // The file may be a link into a directory of the user's choice.
         let path = path()?;
@@ -138,8 +138,8 @@ impl Store {
         self.0["current"].as_str()
     }
 
-    /// The profile of a short command that names no cluster: the variable's, or else the current
-    /// one.
+    /// Returns the profile for a short command that names no cluster: the value of `KLAMM_PROFILE`,
+    /// or else the current profile.
     pub fn default_name(&self) -> Option<String> {
         let variable = std::env::var("KLAMM_PROFILE").ok().filter(|name| !name.is_empty());
         variable.or_else(|| self.current().map(str::to_owned))
@@ -156,7 +156,7 @@ impl Store {
     /// The profile with this name.
     ///
     /// # Errors
-    /// When there is none. The message suggests a similar name.
+    /// Fails if there is no such profile. The message suggests a similar name.
     pub fn get(&self, name: &str) -> Result<Profile> {
         self.find(name).with_context(|| {
             let hint = config::nearest(name, self.all().map(|profile| profile.name));

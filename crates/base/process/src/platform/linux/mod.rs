@@ -1,4 +1,4 @@
-//! Linux: `/proc`, cgroups, pidfds and files without a name.
+//! Implements the platform's functions for Linux, with `/proc`, cgroups, pidfds and nameless files.
 
 mod occupants;
 mod process;

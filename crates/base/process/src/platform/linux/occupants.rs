@@ -1,4 +1,4 @@
-//! The holders of ports and file locks, from `/proc`.
+//! Finds the processes that hold ports and file locks, by reading `/proc`.
 
 use std::fs;
 use std::os::unix::fs::MetadataExt;
@@ -8,7 +8,7 @@ use rustix::process::Pid;
 
 use super::process::candidates;
 
-/// `st` of `/proc/net/tcp` for a socket that accepts connections.
+/// The value of the column `st` in `/proc/net/tcp` for a listening socket.
 const LISTENING: &str = "0A";
 
 /// Whether a process accepts connections on a port.
@@ -22,7 +22,7 @@ pub fn listener(port: u16) -> Option<Pid> {
     candidates().ok()?.into_iter().find(|pid| has_descriptor(*pid, &sockets))
 }
 
-/// The sockets that accept connections on a port, as descriptors in `/proc` link to them.
+/// Returns the sockets that listen on a port, in the form of the link targets in `/proc/PID/fd`.
 fn listening_sockets(port: u16) -> Vec<PathBuf> {
     let tables = ["/proc/net/tcp", "/proc/net/tcp6"];
     let tables = tables.iter().filter_map(|path| fs::read_to_string(path).ok());
@@ -54,7 +54,7 @@ pub fn lock_holder(file: &Path) -> Option<Pid> {
     lock_owner(&fs::read_to_string("/proc/locks").ok()?, inode)
 }
 
-/// The process with a lock on an inode, by the content of `/proc/locks`.
+/// Finds the process that has locked an inode. `locks` is the content of `/proc/locks`.
 fn lock_owner(locks: &str, inode: u64) -> Option<Pid> {
     let suffix = format!(":{inode}");
     let mut rows = locks.lines().map(|row| row.split_whitespace().collect::<Vec<_>>());

@@ -1,10 +1,10 @@
-//! Processes in `/proc`. A node publishes its statement in a nameless file in memory, which the
-//! kernel shows to its own user below `/proc/PID/fd`.
+//! Inspects processes through `/proc`. A node publishes its statement in a nameless file in memory,
+//! which the kernel shows to the node's user below `/proc/PID/fd`.
 //!
-//! Nothing is left behind, however the process ends, and no directory has to be agreed upon,
-//! cleared or trusted.
+//! The file disappears however the process ends, so this design needs no shared directory that
+//! would have to be configured, cleaned up or trusted.
 //!
-//! Invariant: a signal reaches the process that was opened or none, even if its pid is reused.
+//! Invariant: a signal reaches only the process that was opened, even if its pid has been reused.
 
 use std::ffi::{OsStr, OsString};
 use std::fs::{self, File};
@@ -29,7 +29,7 @@ pub struct Process {
     folder: PathBuf,
 }
 
-/// Publishes `text` and names this process. Returns the file, for further text.
+/// Publishes `text` and sets the name of this process. Returns the file, to append further text.
 pub fn publish(name: &str, text: &str) -> Result<File> {
     let mut file = create_file().context("create file in memory")?;
     file.write_all(text.as_bytes()).context("write file in memory")?;
@@ -56,7 +56,7 @@ pub fn has_name(pid: Pid, name: &str) -> bool {
     program_name(pid).is_some_and(|found| found == name)
 }
 
-/// The name of any process in `ps`.
+/// Returns the name that `ps` shows for a process of any user.
 pub fn program_name(pid: Pid) -> Option<String> {
     Some(fs::read_to_string(folder(pid).join("comm")).ok()?.trim_end().to_owned())
 }
@@ -76,10 +76,10 @@ impl Process {
         is_own(&fs::read_to_string(folder.join("status")).ok()?).then_some(Self { pidfd, folder })
     }
 
-    /// All text that it has published.
+    /// Returns all text that the process has published.
     pub fn published(&self) -> Option<String> {
         let target = PathBuf::from(format!("/memfd:{FILE_NAME} (deleted)"));
-        // The file is among the first that a node opens, and they come in their order.
+        // The descriptors are listed in order, and a node opens this file early.
         for entry in fs::read_dir(self.folder.join("fd")).ok()? {
             let path = entry.ok()?.path();
             if fs::read_link(&path).is_ok_and(|link| link == target) {
@@ -93,7 +93,7 @@ impl Process {
         begin_ticks(&self.folder)
     }
 
-    /// Whether it is held by SIGSTOP or by Ctrl+Z.
+    /// Whether SIGSTOP or Ctrl+Z has suspended the process.
     pub(crate) fn is_suspended(&self) -> io::Result<bool> {
         Ok(stat_field(&self.folder, 3)? == "T")
     }
@@ -105,7 +105,7 @@ impl Process {
         }
     }
 
-    /// Returns whether it has exited by the deadline.
+    /// Returns whether the process has exited by the deadline.
     pub fn wait(&self, deadline: Option<Instant>) -> io::Result<bool> {
         loop {
             let left = deadline.map(|deadline| deadline.saturating_duration_since(Instant::now()));
@@ -120,7 +120,7 @@ impl Process {
         }
     }
 
-    /// Its variables, as `NAME=value`.
+    /// Returns the environment variables of the process, as `NAME=value`.
     pub fn environment(&self) -> io::Result<Vec<OsString>> {
         texts(&self.folder.join("environ"))
     }
@@ -129,7 +129,7 @@ impl Process {
         fs::read_link(self.folder.join("cwd"))
     }
 
-    /// The path of its standard output.
+    /// Returns the path of the process's standard output.
     pub fn output(&self) -> Option<PathBuf> {
         fs::read_link(self.folder.join("fd/1")).ok()
     }
@@ -142,7 +142,7 @@ impl Process {
         kib.checked_mul(1 << 10)
     }
 
-    /// The file of the program, also if it was replaced by a newer one since.
+    /// Returns the path of the executable, even if the file has been replaced since the start.
     pub fn program(&self) -> io::Result<PathBuf> {
         let program = fs::read_link(self.folder.join("exe"))?;
         let shown = program.to_str();
@@ -154,8 +154,8 @@ impl Process {
 }
 
 fn create_file() -> io::Result<File> {
-    // A hardened system refuses files in memory that might be executed; an old one does not know
-    // that they can be kept from that.
+    // A hardened kernel rejects memory files that could be executed, but an old kernel does not
+    // know the flag that prevents the execution.
     let sealed = memfd_create(FILE_NAME, MemfdFlags::CLOEXEC | MemfdFlags::NOEXEC_SEAL);
     let file = match sealed {
         Err(Errno::INVAL) => memfd_create(FILE_NAME, MemfdFlags::CLOEXEC)?,
@@ -168,33 +168,33 @@ fn folder(pid: Pid) -> PathBuf {
     format!("/proc/{}", pid.as_raw_pid()).into()
 }
 
-/// The texts in a file, each of which ends with a zero.
+/// Reads a file of zero-terminated strings.
 fn texts(path: &Path) -> io::Result<Vec<OsString>> {
     let bytes = fs::read(path)?;
     let texts = bytes.split_inclusive(|byte| *byte == 0);
     Ok(texts.map(|text| OsStr::from_bytes(&text[..text.len() - 1]).to_owned()).collect())
 }
 
-/// When a process began, in ticks since the machine did; `folder` is its own in `/proc`.
+/// Returns the start time of the process at `/proc/PID`, in clock ticks since the machine's boot.
 fn begin_ticks(folder: &Path) -> io::Result<u64> {
     let ticks = stat_field(folder, 22)?.parse();
     ticks.map_err(|_| io::Error::new(io::ErrorKind::InvalidData, "no start time in stat"))
 }
 
-/// A field of `/proc/PID/stat` from the third on, numbered as in its manual page.
+/// Returns a field of `/proc/PID/stat`. `number` counts as in the manual page, and is at least 3.
 fn stat_field(folder: &Path, number: usize) -> io::Result<String> {
     let stat = fs::read_to_string(folder.join("stat"))?;
-    // The second field is the name of the program in brackets, which may hold anything, more
-    // brackets too.
+    // The second field is the program's name in parentheses, and the name may itself contain spaces
+    // and parentheses.
     let fields = stat.rsplit_once(')').map(|(_, fields)| fields);
     let field = fields.and_then(|fields| fields.split_whitespace().nth(number - 3));
     let missing = || io::Error::new(io::ErrorKind::InvalidData, "field missing in stat");
     field.map(str::to_owned).ok_or_else(missing)
 }
 
-/// Whether a process is this user's with all of its user ids, by its `status`. What another's says
-/// is not to be acted upon, not even by root; the owner of the folder would not tell, for a process
-/// that hides its memory seems to be root's.
+/// Whether all user ids in a process's `status` file are those of this user. Not even root may act
+/// on the statement of another user's process. The owner of the folder in `/proc` is not reliable,
+/// because a process that hides its memory appears to belong to root.
 fn is_own(status: &str) -> bool {
     let mut lines = status.lines();
     let ids = lines.find_map(|line| line.strip_prefix("Uid:"));

@@ -1,4 +1,4 @@
-//! Memory and scratch files.
+//! Reads the size of the available memory, and creates scratch files.
 
 use std::fs::{self, File};
 use std::io;

@@ -1,4 +1,5 @@
-//! macOS: POSIX calls, `sysinfo` and `lsof`, all of which work on Linux too.
+//! Implements the platform's functions for macOS, with POSIX calls, `sysinfo` and `lsof`. The code
+//! also works on Linux.
 
 mod occupants;
 mod process;

@@ -1,4 +1,4 @@
-//! The holders of ports and file locks.
+//! Finds the processes that hold ports and file locks.
 
 use std::fs::File;
 use std::path::Path;

@@ -1,7 +1,7 @@
-//! Processes, from their files in the registry and from `sysinfo`.
+//! Inspects processes through their files in the module `registry`, and through `sysinfo`.
 //!
-//! Invariant: a signal is sent only if the process held its lock immediately before. Without pidfds
-//! the check and the signal are two calls.
+//! Invariant: a signal is sent only if the process held its lock immediately before. There are no
+//! pidfds here, so the check and the signal are two separate calls.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -32,7 +32,7 @@ pub fn has_name(pid: Pid, name: &str) -> bool {
     Process::open(name, pid).is_some()
 }
 
-/// The name of any process in `ps`.
+/// Returns the name that `ps` shows for a process of any user.
 pub fn program_name(pid: Pid) -> Option<String> {
     inspect(pid, |process| process.name().to_string_lossy().into_owned()).ok()
 }
@@ -49,7 +49,7 @@ impl Process {
         (entry.read()?.name == name && !entry.has_exited().ok()?).then_some(Self { pid, entry })
     }
 
-    /// All text that it has published.
+    /// Returns all text that the process has published.
     pub fn published(&self) -> Option<String> {
         Some(self.entry.read()?.text)
     }
@@ -58,7 +58,7 @@ impl Process {
         inspect(self.pid, sysinfo::Process::start_time)
     }
 
-    /// Whether it is held by SIGSTOP or by Ctrl+Z.
+    /// Whether SIGSTOP or Ctrl+Z has suspended the process.
     pub(crate) fn is_suspended(&self) -> io::Result<bool> {
         inspect(self.pid, |process| process.status() == ProcessStatus::Stop)
     }
@@ -73,7 +73,7 @@ impl Process {
         }
     }
 
-    /// Returns whether it has exited by the deadline.
+    /// Returns whether the process has exited by the deadline.
     pub fn wait(&self, deadline: Option<Instant>) -> io::Result<bool> {
         while !self.entry.has_exited()? {
             if deadline.is_some_and(|deadline| Instant::now() >= deadline) {
@@ -84,7 +84,7 @@ impl Process {
         Ok(true)
     }
 
-    /// Its variables, as `NAME=value`.
+    /// Returns the environment variables of the process, as `NAME=value`.
     pub fn environment(&self) -> io::Result<Vec<OsString>> {
         inspect(self.pid, |process| process.environ().to_vec())
     }
@@ -93,12 +93,12 @@ impl Process {
         inspect(self.pid, |process| process.cwd().map(PathBuf::from))?.ok_or(Errno::NOENT.into())
     }
 
-    /// The path of its standard output when it started.
+    /// Returns the path that the process's standard output had at the start.
     pub fn output(&self) -> Option<PathBuf> {
         Some(self.entry.read()?.output)
     }
 
-    /// Resident memory, which also includes the program's code.
+    /// Returns the resident memory, which unlike on Linux includes the program's code.
     pub fn anonymous_bytes(&self) -> Option<u64> {
         inspect(self.pid, sysinfo::Process::memory).ok()
     }

@@ -1,7 +1,7 @@
 //! The files in which processes publish their statements: `/var/tmp/klamm-UID/PID`.
 //!
-//! The path depends on no variable, so a service and a terminal agree on it. Unlike `/tmp` and
-//! `TMPDIR`, macOS does not clear it of files that are a few days old.
+//! The path depends on no variable, so a service and a terminal use the same directory. macOS
+//! deletes files that are a few days old from `/tmp` and `TMPDIR`, but not from `/var/tmp`.
 //!
 //! ```text
 //! process name \0 program \0 path of standard output \0 published text
@@ -31,17 +31,17 @@ pub(super) struct Entry(File);
 pub(super) struct Content {
     pub(super) name: String,
     pub(super) program: PathBuf,
-    /// Empty if it has no path.
+    /// The path of standard output, or an empty path if it has none.
     pub(super) output: PathBuf,
     pub(super) text: String,
 }
 
-/// Publishes `text` under `name`. Returns the file, for further text.
+/// Publishes `text` under `name`. Returns the file, to append further text.
 pub fn publish(name: &str, text: &str) -> Result<File> {
     let directory = directory();
     let context = || format!("create a file in {}", directory.display());
     let file = create(&directory, name, text).with_context(context)?;
-    // Keeps the lock until the process exits.
+    // The leaked descriptor keeps the lock until the process exits.
     mem::forget(file.try_clone().with_context(context)?);
     Ok(file)
 }
@@ -93,7 +93,7 @@ impl Entry {
 /// Creates and locks the file of this process, and removes stale files.
 fn create(directory: &Path, name: &str, text: &str) -> io::Result<File> {
     DirBuilder::new().recursive(true).mode(0o700).create(directory)?;
-    // Locks do not decide here, because a starting process has not locked its file yet.
+    // A starting process has not locked its file yet, so a missing lock proves nothing here.
     for pid in list(directory)? {
         if pid == getpid() || test_kill_process(pid) == Err(Errno::SRCH) {
             let _ = fs::remove_file(path(directory, pid));

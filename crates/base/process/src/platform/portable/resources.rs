@@ -1,4 +1,4 @@
-//! Memory and scratch files.
+//! Reads the size of the machine's memory, and creates scratch files.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -14,7 +14,6 @@ pub fn create_nameless(directory: &Path) -> io::Result<File> {
     Ok(file)
 }
 
-/// The memory of the machine.
 pub fn memory_bytes() -> Option<u64> {
     let mut system = System::new().ok()?;
     system.refresh_memory();

@@ -115,7 +115,7 @@ fn a_restart_waits_for_the_current_addresses_of_a_majority() {
     check(&[formatted(2, "A"), own.clone()], &[], &voters, "1 starts in A [new-2]");
     check(&[formatted(2, "A"), own.clone()], &[], &[1, 2, 3, 4, 5], "waits for a majority");
     check(&[ready(2, "A"), own.clone()], &[], &[1, 2, 3, 4, 5], "1 starts in A [new-2]");
-    // Stopped before it had copied the metadata log.
+    // This broker stopped before it had copied the metadata log.
     check(&[own], &[], &[], "waits for a majority");
 }
 

@@ -1,4 +1,4 @@
-//! The output of lines.
+//! Tests the output of the shell's commands.
 
 use protocol::generated::metadata::{ConfigRecord, MetadataRecord};
 use terminal::output::json_of;
@@ -30,7 +30,7 @@ fn check(lines: &[&str], expected: &str) {
 }
 
 #[test]
-fn one_goes_about_as_in_a_file_system() {
+fn navigation_works_as_in_a_file_system() {
     let configs = "cd image/configs";
     check(&[configs, "pwd", "ls"], "/image/configs\nTOPIC:a\nTOPIC:b\n");
     check(&[configs, "ls TOPIC:b"], "retention.ms\nx\n");
@@ -70,7 +70,7 @@ fn several_directories_are_listed_under_their_names() {
 }
 
 #[test]
-fn mistakes_are_told_and_the_shell_goes_on() {
+fn mistakes_are_reported_and_the_shell_continues() {
     check(&["cat /nope"], "cat: /nope: No such file or directory.\n");
     check(&["cd local/version", "pwd"], "cd: local/version: not a directory.\n/\n");
     check(&["cat"], "too few arguments\n");
