@@ -103,7 +103,7 @@ pub fn export(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Reads a file, whose own directory is the base of the paths in it.
+/// Reads a file of definitions. Paths in the file are relative to the file's directory.
 pub fn read(path: &str) -> Result<Definitions> {
     let (source, directory) = match path {
         "-" => ("/dev/stdin", None),
@@ -154,8 +154,8 @@ fn refuse(path: &str, refusals: &[String]) -> Result<()> {
     Ok(())
 }
 
-/// Makes the changes, and waits until a new plan is empty, so that the next command sees them. That
-/// plan also decides after a failure, because another run of the same file may have been faster.
+/// Makes the changes, and waits until a new plan is empty, so that the next command sees them. An
+/// empty plan counts as success even after an error, because another run may have made the changes.
 async fn execute(
     connection: &Connection,
     file: &Definitions,
@@ -202,7 +202,7 @@ async fn execute(
     }
 }
 
-/// A difference that is still there after this time.
+/// Waits until the cluster matches the file. Returns a difference that remains after `timeout`.
 async fn remaining(
     connection: &Connection,
     file: &Definitions,

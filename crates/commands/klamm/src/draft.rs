@@ -1,4 +1,4 @@
-//! Additions to a directory that are prepared out of sight, so that a failure leaves nothing.
+//! Prepares additions to a directory in a hidden folder, so that a failure leaves nothing behind.
 
 use std::fs::{self, File, TryLockError};
 use std::io::{self, ErrorKind};
@@ -9,40 +9,32 @@ use anyhow::{Context, Result, bail};
 /// The folder in which additions are prepared. No node ever runs there.
 const DRAFT: &str = ".new";
 
-/// Lets `prepare` fill an empty folder, and moves its entries into `directory`, files first. The
-/// caller holds the [`lock`].
-///
-/// # Errors
-/// When `prepare` or the disk fails.
+/// Lets `prepare` fill an empty folder, and moves the entries into `directory`, files first. The
+/// caller must hold the [`lock`]. Fails if `prepare` or the disk fails.
 pub(super) fn add(directory: &Path, prepare: impl FnOnce(&Path) -> Result<()>) -> Result<()> {
     let draft = directory.join(DRAFT);
-    // A command that was killed may have left it there.
+    // A command that was killed may have left a draft behind.
     remove(&draft)?;
     fs::create_dir(&draft).with_context(|| format!("create {}", draft.display()))?;
     let added = prepare(&draft).and_then(|()| publish(&draft, directory));
     added.and(remove(&draft))
 }
 
-/// Whether a directory has nothing but an abandoned draft.
-///
-/// # Errors
-/// When it cannot be read.
+/// Returns whether a directory is empty, apart from an abandoned draft.
 pub(super) fn is_empty(directory: &Path) -> io::Result<bool> {
     let entries = fs::read_dir(directory)?.collect::<io::Result<Vec<_>>>()?;
     Ok(entries.iter().all(|entry| entry.file_name() == DRAFT))
 }
 
-/// Keeps other commands from changing a directory, until the result is dropped.
-///
-/// # Errors
-/// When another command holds the lock; `activity` is what such a command does there.
+/// Keeps other commands from changing a directory until the returned file is dropped. Fails if
+/// another command holds the lock. The error then says that the other command is doing `activity`.
 pub(super) fn lock(path: &Path, activity: &str) -> Result<File> {
     let shown = path.display();
     let directory = File::open(path).with_context(|| format!("open directory {shown}"))?;
     if let Err(TryLockError::WouldBlock) = directory.try_lock() {
         bail!("another command is {activity} in {shown}");
     }
-    // Not every file system has locks.
+    // Other errors are ignored, because not every file system supports locks.
     Ok(directory)
 }
 

@@ -227,7 +227,7 @@ fn configure(profile: &mut Profile, values: &Values) -> Result<()> {
             settings.extend(service.variable("USER").map(|it| (service.user_key().into(), it)));
         }
     }
-    // The profile is used from any directory.
+    // Make the paths absolute, because the profile is used from any working directory.
     for (key, path) in settings.iter_mut() {
         if key.ends_with("store.location") && !path.is_empty() && !path.starts_with("${") {
             *path = absolute(&path)?.display().to_string();
@@ -237,7 +237,8 @@ fn configure(profile: &mut Profile, values: &Values) -> Result<()> {
     Ok(())
 }
 
-/// A stored secret was meant for the profile's former address, so a new address needs it again.
+/// A stored secret was meant for the profile's former address. If the address changes, the user
+/// must therefore provide the secret again.
 fn check_moved_secrets(former: &Profile, profile: &Profile, values: &Values) -> Result<()> {
     let is_kept = |key| {
         let is_same = former.settings.get(key) == profile.settings.get(key);
@@ -290,8 +291,8 @@ fn login(values: &Values) -> Result<Vec<(String, String)>> {
     Ok(vec![("sasl.mechanism".to_owned(), mechanism), ("sasl.jaas.config".to_owned(), jaas)])
 }
 
-/// Asks the cluster for its id. A cluster that does not respond may start later, so that is only a
-/// warning. Invalid settings and a refused login are errors.
+/// Queries the cluster's id. A cluster that does not respond may start later, so that case is only
+/// a warning. Invalid settings and a refused login are errors.
 fn cluster_id(profile: &Profile) -> Result<Option<String>> {
     let mut profile = profile.clone();
     profile.resolve()?;

@@ -15,8 +15,8 @@ pub(super) struct Replicas {
 }
 
 impl Replicas {
-    /// The defaults for a cluster of so many brokers. With three, the minimum also protects the
-    /// topics whose creator names a replication factor.
+    /// Returns the defaults for a cluster of `count` brokers. With three or more brokers, the
+    /// minimum ISR size also protects topics that are created with an explicit replication factor.
     pub(super) fn of_brokers(count: u16) -> Self {
         Self { factor: (count >= 3).then_some(3), in_sync_min: (count >= 3).then_some(2) }
     }

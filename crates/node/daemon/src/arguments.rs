@@ -1,5 +1,6 @@
-//! The arguments of `klamm server start`, which are those of Kafka's `kafka-server-start`. Under
-//! that name the file has to be named; otherwise a node can do without.
+//! Parses the arguments of `klamm server start`, which include those of Kafka's
+//! `kafka-server-start`. The configuration file is required only when the command runs under
+//! Kafka's name.
 
 use std::path::{Path, PathBuf};
 
@@ -50,22 +51,22 @@ const ABOUT: &str = "Starts a node as a broker, a controller or both. Without a 
                      or KAFKA_* variables, it is a single node on 127.0.0.1 with its data in \
                      ./klamm-data.";
 
-/// The action that the arguments ask for.
+/// The action that the arguments request.
 #[derive(Debug, PartialEq, Eq)]
 pub(crate) enum Parsed {
     Start(StartArguments),
-    /// In the background.
+    /// Starts the node in the background.
     Launch(StartArguments),
     Version,
     Help(String),
 }
 
-/// Where the configuration comes from.
+/// The settings with which a node starts.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct StartArguments {
     /// The `server.properties`, if there is one.
     pub file: Option<PathBuf>,
-    /// `key=value`, in their order.
+    /// The overridden properties as `key=value`, in the order of the command line.
     pub overrides: Vec<String>,
     /// The port of the web console, if one is to be started.
     pub console_port: Option<u16>,
@@ -79,7 +80,8 @@ pub struct StartArguments {
 
 pub const GRAMMAR: Grammar = Grammar::of_options(ABOUT, OPTIONS).with_operands("[FILE]");
 
-/// The arguments of this command in the command line of a process, if the line calls it.
+/// Extracts this command's arguments from the command line of a process. Returns `None` if the
+/// process runs another command.
 pub(super) fn of_command_line(words: &[String]) -> Option<Vec<String>> {
     let mut arguments = match words {
         [link, rest @ ..] if Path::new(link).file_stem() == Some(START.as_ref()) => rest.to_vec(),
@@ -90,11 +92,11 @@ pub(super) fn of_command_line(words: &[String]) -> Option<Vec<String>> {
     Some(arguments)
 }
 
-/// Reads the arguments behind `program`.
+/// Parses the arguments that follow `program`.
 ///
 /// # Errors
-/// When they are not arguments of this command, or need a feature that this build omits. That also
-/// holds beside `--version`, with which a restart asks a program whether it accepts the arguments.
+/// Fails if an argument is invalid, or needs a feature that this build omits. These checks also
+/// apply with `--version`, which a restart uses to test whether a program accepts the arguments.
 pub(crate) fn parse(program: &str, arguments: &[String]) -> Result<Parsed, UsageError> {
     parse_with(program, arguments, consoles::check_is_built)
 }
@@ -125,7 +127,7 @@ fn parse_with(
         return Ok(Parsed::Version);
     }
     let file = match &parsed.others[..] {
-        // A script whose variable is empty must not get a new cluster in place of its own.
+        // If a script passes an empty variable as the file, the node must not start a new cluster.
         [] if program == START => return Err(error("name the server.properties".to_owned())),
         [] => None,
         [file] => Some(PathBuf::from(file)),
@@ -165,7 +167,7 @@ fn overrides_of_options(values: &Values) -> Result<Vec<String>, String> {
         let port: u16 =
             text.parse().map_err(|_| format!("--port {text} is not a number from 0 to 65535"))?;
         let of_controller = match port {
-            // The system chooses both.
+            // With port 0, the operating system chooses both ports.
             0 => 0,
             u16::MAX => port - 1,
             _ => port + 1,

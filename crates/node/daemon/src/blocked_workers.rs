@@ -19,7 +19,7 @@ use crate::runtimes::Runtimes;
 
 const CHECK_INTERVAL: Duration = Duration::from_millis(500);
 
-/// Takes effect for the rest of the process.
+/// Limits the inline disk operations for the rest of the process's life.
 pub(super) fn guard(disk: Arc<RealDisk>, log_dir_count: usize, runtimes: &Runtimes) {
     if log_dir_count > 1 {
         return disk.limit_inline_operations(0, release_wakeups);
@@ -51,7 +51,7 @@ mod tests {
 
     const TIMEOUT: Duration = Duration::from_secs(60);
 
-    /// Runs `test` with the runtime and a function that hangs in the disk: it opens a named pipe.
+    /// Runs `test` on the data runtime, with a function that blocks by opening a named pipe.
     fn with_hanging_disk(
         log_dir_count: usize,
         test: impl FnOnce(&dyn Fn() -> net::BoxFuture<'static, ()>, mpsc::Sender<()>),

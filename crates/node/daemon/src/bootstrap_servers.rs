@@ -1,14 +1,15 @@
-//! Tells whether `controller.quorum.bootstrap.servers` names this controller alone.
+//! Decides whether `controller.quorum.bootstrap.servers` names only this controller.
 //!
-//! Invariant: a server counts as another node unless it is shown to be this one. A wrong "own"
-//! would start a second cluster with the same id; a wrong "other" only causes an error message.
+//! Invariant: a server counts as another node unless there is evidence that it is this node.
+//! Mistaking another node for this node would start a second cluster with the same id, whereas the
+//! opposite mistake only causes an error message.
 
 use std::net::IpAddr;
 
 use config::{BrokerConfig, HostPort, Listener};
 use net::transport::{Address, Transport};
 
-/// Whether any bootstrap server is not this node.
+/// Returns whether any bootstrap server is another node.
 pub(super) async fn has_other_controllers(
     transport: &dyn Transport,
     config: &BrokerConfig,
@@ -51,7 +52,7 @@ async fn is_own(transport: &dyn Transport, config: &BrokerConfig, server: &HostP
     if local_count > 0 {
         return names_one_node(&named, local_count);
     }
-    // A pod's name may not resolve before it is ready, and a service has an address of its own.
+    // A pod's name may not resolve until the pod is ready, and a service has its own address.
     let first_label = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
     let is_host_name = first_label(&server.host) == first_label(&transport.host_name());
     // Containers behind port mappings share their advertised host, and differ only in the port.
@@ -61,8 +62,8 @@ async fn is_own(transport: &dyn Transport, config: &BrokerConfig, server: &HostP
     named.is_empty() && (is_host_name || server.host == "localhost") || is_own_service
 }
 
-/// Whether a name with these addresses, of which `own_count` are this node's, names no other node.
-/// A headless service resolves to this pod among others.
+/// Returns whether a host name with these addresses names only this node, which owns `own_count` of
+/// the addresses. The name of a headless service also resolves to other pods.
 fn names_one_node(addresses: &[IpAddr], own_count: usize) -> bool {
     own_count > 0 && (own_count == addresses.len() || addresses.iter().all(IpAddr::is_loopback))
 }

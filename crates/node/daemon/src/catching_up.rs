@@ -1,11 +1,9 @@
-//! Waits until a broker that was started again is in sync everywhere, before another node stops.
-//! Otherwise producers with `acks=all` would wait for both, and a partition whose last replica in
-//! sync stops would have no leader.
+//! Waits until a restarted broker is in the ISR of all its partitions, before the next node stops.
+//! Otherwise, producers with `acks=all` would wait for both brokers, and a partition whose last
+//! in-sync replica stops would have no leader.
 //!
-//! The broker itself is asked: it follows the metadata that the leaders of its partitions change.
-//!
-//! Not the job of this module: brokers on other machines, and partitions that this one does not
-//! have.
+//! The module queries the restarted broker itself, whose metadata shows the ISR changes that the
+//! leaders make. It does not check brokers on other machines, or partitions of other brokers.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -25,32 +23,31 @@ use tokio::time::{Instant, sleep};
 
 use crate::own_access::OwnAccess;
 
-/// The time without another partition in sync after which it is given up. A large one may take so
-/// long by itself.
+/// The wait fails if the broker joins no further ISR within this time. A single large partition may
+/// need this long to catch up.
 const TIMEOUT: Duration = Duration::from_secs(600);
-/// The time for a broker that has just said that it is ready to answer.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(30);
-/// The backoff between polls.
+/// The time within which a broker must respond after it has reported that it is ready.
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 const BACKOFF: Backoff = Backoff::from_millis(50, 1_000);
-/// The time between two lines that say how far it is.
+/// The time between two progress messages.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
-/// More partitions than this are not named.
+/// The most partitions that an error message names.
 const NAMED_MAX: usize = 10;
 
-/// The partitions that a broker is not in sync in, as they become fewer.
+/// Tracks the number of partitions whose ISR lacks the broker.
 #[derive(Debug)]
 struct Lacking {
-    /// The fewest until now.
+    /// The lowest number of such partitions so far.
     least: usize,
     since: Instant,
     reported: Option<Instant>,
 }
 
-/// Waits until the broker of this process is in sync in all of its partitions. Says so on standard
-/// error if that takes time. A node that is only a controller has none.
+/// Waits until the broker in process `pid` is in the ISR of all its partitions, and prints the
+/// progress to standard error. Returns at once for a node that is only a controller.
 ///
 /// # Errors
-/// When it has ended, does not answer, or gets no further; the message names partitions.
+/// Fails if the broker exits, does not respond, or stalls. A stall's error names the partitions.
 pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
     let node = RunningNode::at(pid).context("it exited after it became ready")?;
     let name = node.statement.name();
@@ -58,7 +55,7 @@ pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
         let mut lacking = Lacking { least: usize::MAX, since: Instant::now(), reported: None };
         let mut poll_count = 0;
         loop {
-            let partitions = ask(&node, access).await?;
+            let partitions = query_lacking(&node, access).await?;
             if let Some(line) = lacking.report(&name, partitions.len(), Instant::now()) {
                 complain(&line, "", Style::Warning);
             }
@@ -75,7 +72,7 @@ pub(super) fn wait(pid: Pid, access: &OwnAccess) -> Result<()> {
 }
 
 impl Lacking {
-    /// The line that is to be printed now that there are so many.
+    /// Returns the progress message for `count` lagging partitions, if a message is due.
     fn report(&mut self, name: &str, count: usize, now: Instant) -> Option<String> {
         let is_due =
             self.reported.is_none_or(|reported| now.duration_since(reported) >= REPORT_INTERVAL);
@@ -115,20 +112,20 @@ fn stuck(name: &str, partitions: &BTreeSet<String>) -> String {
     )
 }
 
-/// The partitions that a broker has a replica of which is not in sync.
-async fn ask(node: &RunningNode, access: &OwnAccess) -> Result<BTreeSet<String>> {
+/// Returns the partitions in which the broker has a replica that is not in the ISR.
+async fn query_lacking(node: &RunningNode, access: &OwnAccess) -> Result<BTreeSet<String>> {
     let (Some(known), Some(serving)) = (&node.statement.node, &node.statement.serving) else {
         return Ok(BTreeSet::new());
     };
     if !known.roles.iter().any(|role| role == "broker") {
         return Ok(BTreeSet::new());
     }
-    let deadline = Instant::now() + ANSWERS_WITHIN;
+    let deadline = Instant::now() + RESPONSE_TIMEOUT;
     loop {
         let mut failure = None;
         for listener in access.listeners(serving).filter(|it| !it.is_for_controllers) {
             let address = &listener.address;
-            match ask_at(access.builder(listener), address, known.node_id).await {
+            match query_lacking_at(access.builder(listener), address, known.node_id).await {
                 Ok(partitions) => return Ok(partitions),
                 Err(error) => failure = Some(error.context(format!("query it at {address}"))),
             }
@@ -144,7 +141,7 @@ async fn ask(node: &RunningNode, access: &OwnAccess) -> Result<BTreeSet<String>>
     }
 }
 
-async fn ask_at(
+async fn query_lacking_at(
     builder: ClusterBuilder,
     address: &Address,
     broker_id: i32,
@@ -152,8 +149,8 @@ async fn ask_at(
     let cluster = builder.build()?;
     let broker = cluster.connection_to(address, Purpose::CONTROL).await?;
     let all = MetadataRequest { topics: None, ..MetadataRequest::default() };
-    let answer = broker.send(&all, *MetadataRequest::VERSIONS.end()).await?;
-    Ok(lacking(&answer.decode()?, broker_id))
+    let response = broker.send(&all, *MetadataRequest::VERSIONS.end()).await?;
+    Ok(lacking(&response.decode()?, broker_id))
 }
 
 fn lacking(metadata: &MetadataResponse<'_>, broker: i32) -> BTreeSet<String> {
@@ -209,7 +206,7 @@ mod tests {
         };
         assert!(!is_stuck(5, 0));
         assert!(!is_stuck(4, 9));
-        // Others may leave the replicas in sync meanwhile.
+        // The broker may drop out of other ISRs in the meantime.
         assert!(!is_stuck(6, 18));
         assert!(is_stuck(4, 19));
         assert!(!is_stuck(3, 20));

@@ -1,6 +1,6 @@
-//! The web console that `server start --console` runs as a child.
+//! Runs the web console as a child process of `klamm server start --console`.
 //!
-//! Invariant: a node's console ends with the node, even if that is killed, and never stops the
+//! Invariant: the console exits with its node, even if the node is killed, and never stops the
 //! node.
 
 use std::collections::BTreeMap;
@@ -28,21 +28,21 @@ pub const CONSOLE_PORT: OptionSpec = OptionSpec::optional(
     "Like --console, on this port of 127.0.0.1 instead of 9080.",
 );
 
-/// Names the `--command-config` of a node's console.
+/// The environment variable that names the `--command-config` file of the console.
 const CONFIG_VARIABLE: &str = "KLAMM_CONSOLE_CONFIG";
 
-/// The console of a node. It stops when this is dropped.
+/// The console process of a node. Dropping this value stops the console.
 pub(super) struct NodeConsole {
     child: Child,
     pub url: String,
 }
 
-/// The port of the console, if the options ask for one.
+/// Returns the port of the console, if the options request a console.
 pub(super) fn requested_port(values: &Values) -> Result<Option<u16>> {
     is_requested(values).then(|| console_url::port(values, CONSOLE_PORT.long)).transpose()
 }
 
-/// Refuses options that ask for a console if this build has none.
+/// Fails if the options request a console and this build has none.
 pub(super) fn check_is_built(values: &Values) -> Result<()> {
     if is_requested(values) && cfg!(not(feature = "console")) {
         return Err(process::omitted::error("the console", "console"));
@@ -86,13 +86,14 @@ impl NodeConsole {
 }
 
 impl Drop for NodeConsole {
-    /// Waits, so that a restarted node finds the port free. The console has nothing to save.
+    /// Kills the console, which has nothing to save, and waits so that a restart can use its port.
     fn drop(&mut self) {
         let _ = self.child.kill().and_then(|()| self.child.wait());
     }
 }
 
-/// The `bootstrap.servers` of the file, or else the first listener with its `security.protocol`.
+/// Returns the `bootstrap.servers` of the client properties `file`, or else the address of the
+/// first listener that has the file's `security.protocol`.
 fn bootstrap_servers(node: &Node, config: &BrokerConfig, file: Option<&str>) -> Result<String> {
     let properties = file.map(read_properties).transpose()?.unwrap_or_default();
     if let Some(servers) = properties.get("bootstrap.servers") {

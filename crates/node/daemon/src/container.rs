@@ -4,10 +4,11 @@ use std::path::Path;
 
 use config::DATA_DIRECTORY;
 
-/// The log directory to use if `log.dirs` is not set.
+/// Returns the log directory to use if `log.dirs` is not set.
 ///
-/// The image reads `KAFKA_LOG_DIR` as `log.dir`, but elsewhere it often names the directory of
-/// application logs. So it counts only beside `KAFKA_PROCESS_ROLES`, and never hides existing data.
+/// The image reads `KAFKA_LOG_DIR` as `log.dir`, but elsewhere the variable often names the
+/// directory of application logs. The variable therefore counts only if `KAFKA_PROCESS_ROLES` is
+/// set too, and only if the default data directory does not exist.
 pub(super) fn data_directory<'a>(
     variables: &'a [(String, String)],
     working_directory: &Path,

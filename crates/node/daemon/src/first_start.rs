@@ -19,7 +19,7 @@ use crate::standalone::{format_if_new, wanted_cluster_id};
 const CLUSTER_ID: &str = "CLUSTER_ID";
 const MARKER_TEXT: &[u8] = b"While this file exists, a start formats no log directory.\n";
 
-/// Whether the marker is missing.
+/// Returns whether this is the first start, which is the case while the marker is missing.
 pub(super) async fn is_due(disk: &dyn Disk, marker: &Path) -> Result<bool> {
     Ok(if_there(disk.open(marker, OpenMode::Read).await)?.is_none())
 }
@@ -47,8 +47,8 @@ pub(super) async fn format(
     format_if_new(disk, transport, config, &variables, random, now_ms).await
 }
 
-/// Rejects data of another cluster than `CLUSTER_ID`. A former single node would otherwise keep its
-/// own quorum, and accept the records that are meant for the configured cluster.
+/// Rejects data that belongs to a cluster other than `CLUSTER_ID`. A former single node would
+/// otherwise keep its own quorum, and accept records that are meant for the configured cluster.
 pub(super) async fn check_cluster(
     disk: &dyn Disk,
     config: &BrokerConfig,

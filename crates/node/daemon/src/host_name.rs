@@ -1,7 +1,7 @@
-//! The host that listeners without one advertise: the canonical name of this machine, as in Kafka.
-//! Other pods of a StatefulSet can resolve only that name, not the short one.
+//! Finds the host name for listeners that have no host. As in Kafka, they advertise the machine's
+//! canonical name, because other pods of a StatefulSet cannot resolve the short name.
 //!
-//! Departure from Kafka: the short name is kept if `/etc/hosts` makes it an alias of `localhost`.
+//! Unlike in Kafka, the short name is kept if `/etc/hosts` makes it an alias of `localhost`.
 
 use std::time::Duration;
 

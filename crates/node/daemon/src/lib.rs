@@ -50,5 +50,5 @@ pub use run::{run, run_node};
 pub use status::{CONTROL as STATUS, run as status};
 pub use stop::{CONTROL as STOP, run as stop};
 
-/// The name that the command which starts a node has in Kafka.
+/// The name of Kafka's script that starts a node.
 pub const START: &str = "kafka-server-start";

@@ -1,10 +1,10 @@
-//! Levels of the log: one for all parts of the program, and some for single ones. They can be
-//! changed while the node runs, and are those of `KLAMM_LOG` again after the next start.
+//! Keeps the log levels of the process: a root level, and levels for single parts of the program.
+//! An operator can change the levels while the node runs. A restart resets them to `KLAMM_LOG`.
 //!
-//! A part is a path of modules, as each line of the log names at its end; what is set for one holds
-//! for those inside of it. `root` stands for all.
+//! A *part* is a module path, as shown at the end of each log line. The level of a part also
+//! applies to its submodules. The name `root` stands for the whole program.
 //!
-//! Invariant: the lock is held across no code of others, so that a line can be logged anywhere.
+//! Invariant: no code outside this module runs while the lock is held, so any code may log.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
@@ -19,7 +19,7 @@ use tracing::{Metadata, callsite};
 use tracing_subscriber::filter::Targets;
 use tracing_subscriber::layer::{Context, Filter};
 
-/// Parts that can be named before they have logged anything.
+/// The parts that an operator can name even before they have logged anything.
 const CRATES: [&str; 10] = [
     "broker",
     "context",
@@ -32,13 +32,13 @@ const CRATES: [&str; 10] = [
     "remote_log",
     "storage",
 ];
-/// The library for object stores logs each retry of each request. Its callers log an outage once.
+/// The object store library logs every retry, whereas its callers log an outage only once.
 const QUIET_PARTS: &[&str] = &["object_store::"];
 /// In a node, only the balancer uses the client library, and an operator would mistake the
 /// balancer's seeks and rebalances for those of applications.
 const QUIET_PARTS_OF_NODE: &[&str] = &[QUIET_PARTS[0], "klamm_client::"];
 
-/// The levels of a process.
+/// The log levels of a process.
 #[derive(Debug)]
 pub struct LogLevels {
     state: RwLock<State>,
@@ -47,30 +47,27 @@ pub struct LogLevels {
 #[derive(Debug)]
 struct State {
     root: LogLevel,
-    /// Levels of parts.
+    /// The levels that have been set for single parts.
     own: BTreeMap<String, LogLevel>,
-    /// Parts that have something to log.
+    /// The parts whose log statements have been reached so far.
     seen: BTreeSet<&'static str>,
-    /// The prefixes of the parts of which the root level `info` shows only warnings and errors.
+    /// The prefixes of the parts that log only warnings and errors while the root level is `info`.
     quiet: &'static [&'static str],
 }
 
-/// Lets through what the levels say.
+/// Filters log events by the current levels.
 #[derive(Debug, Clone)]
 struct ByLevel(Arc<LogLevels>);
 
-/// Starts the log of the process, and returns its levels.
+/// Sets up logging for the process, and returns the log levels.
 ///
 /// # Errors
-/// When `KLAMM_LOG` is not a list of levels, or there is a log already.
+/// Fails if `KLAMM_LOG` is not a list of levels, or logging is already set up.
 pub fn install(variables: &[(String, String)], is_json: bool) -> Result<Arc<LogLevels>> {
     install_with(variables, is_json, QUIET_PARTS)
 }
 
-/// As [`install`], for the process of a node.
-///
-/// # Errors
-/// As [`install`].
+/// Like [`install`], but also quiets the client library, as the process of a node requires.
 pub(crate) fn install_for_node(
     variables: &[(String, String)],
     is_json: bool,
@@ -91,7 +88,6 @@ fn install_with(
 }
 
 impl LogLevels {
-    /// The levels that a node begins with.
     fn new(targets: &Targets, quiet: &'static [&'static str]) -> Self {
         let own = targets.iter();
         let own = own.map(|(name, level)| (name.to_owned(), level_of(level)));
@@ -135,13 +131,13 @@ impl Loggers for LogLevels {
                 state.own.remove(name);
             }
         });
-        // Each place that logs has kept whether it may.
+        // Each log statement caches whether it is enabled, and that cache is now stale.
         callsite::rebuild_interest_cache();
     }
 }
 
 impl State {
-    /// The level of a part: its own, or that of the nearest one around it.
+    /// Returns the level that is set for a part, or else the level of its nearest ancestor.
     fn level_of(&self, part: &str) -> LogLevel {
         let mut around = Some(part);
         while let Some(name) = around {
@@ -214,7 +210,6 @@ mod tests {
 
     use super::*;
 
-    /// Counts the events that pass the filter.
     struct Counter(Arc<AtomicUsize>);
 
     impl<S: Subscriber> Layer<S> for Counter {

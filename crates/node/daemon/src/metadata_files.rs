@@ -1,8 +1,8 @@
-//! The source of the metadata: a snapshot, a segment of the log, or a directory with both.
+//! Reads the cluster metadata from a snapshot, a log segment, or a directory that has both.
 //!
-//! Files are opened for reading only, and nothing is locked: a node may be at work on them. Kafka's
-//! shell takes the lock of the directory, so that it is refused while a node runs, and a node is
-//! while the shell does.
+//! This module only reads files and takes no lock, so a node may be running on the same files.
+//! Kafka's metadata shell locks the directory, so that shell and a node cannot run at the same
+//! time.
 
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
@@ -21,19 +21,19 @@ use storage::names::{LogFileKind, LogFileName, LogFileStage};
 /// The number of attempts when files disappear while they are read.
 const ATTEMPTS_MAX: usize = 10;
 
-/// The treatment of records that contradict those before them, as they may where some are missing.
+/// The handling of a record that contradicts earlier records, as can happen if records are missing.
 #[derive(Debug, Clone, Copy)]
 pub enum Contradictions {
-    /// Skip them with a warning.
+    /// Skips the record with a warning.
     Skip,
-    /// Fail, as a node does.
+    /// Fails, as a node does.
     Fail,
 }
 
-/// The metadata in the records of one file.
+/// Replays the records of one file.
 ///
 /// # Errors
-/// When the file cannot be read or holds no batches of metadata.
+/// Fails if the file cannot be read, or does not contain metadata batches.
 pub fn of_file(path: &Path) -> Result<MetadataReader> {
     let bytes = fs::read(path).with_context(|| format!("read {}", path.display()))?;
     let mut reader = MetadataReader::default();
@@ -41,18 +41,18 @@ pub fn of_file(path: &Path) -> Result<MetadataReader> {
     Ok(reader)
 }
 
-/// All metadata in a log directory, or in the directory of the metadata log itself: the newest
-/// snapshot and the log behind it, also what is not committed yet.
+/// Replays the newest snapshot and all later records, including uncommitted records. `path` is
+/// either a log directory or the directory of the metadata log itself.
 ///
 /// # Errors
-/// When a file cannot be read, or there is none.
+/// Fails if a file cannot be read, or the directory has no metadata log.
 pub fn of_directory(path: &Path, contradictions: Contradictions) -> Result<MetadataReader> {
     let below = path.join(METADATA_DIRECTORY);
     let directory = if below.is_dir() { &below } else { path };
     let mut attempt = 1;
     loop {
         match of_log(directory, contradictions) {
-            // A node has taken a snapshot and removed what it contains.
+            // A running node has taken a snapshot, and deleted the files that the snapshot covers.
             Err(error)
                 if is_io_error(&error, io::ErrorKind::NotFound) && attempt < ATTEMPTS_MAX =>
             {
@@ -98,7 +98,7 @@ fn of_log(directory: &Path, contradictions: Contradictions) -> Result<MetadataRe
     Ok(reader)
 }
 
-/// The segments with records from `start` on, in their order.
+/// Returns the segments that have records at or after `start`, in the order of their offsets.
 fn behind(mut segments: Vec<(Offset, PathBuf)>, start: Offset) -> Vec<PathBuf> {
     segments.sort_unstable();
     let first = segments.partition_point(|(base_offset, _)| *base_offset <= start);
@@ -106,7 +106,7 @@ fn behind(mut segments: Vec<(Offset, PathBuf)>, start: Offset) -> Vec<PathBuf> {
     segments.map(|(_, path)| path).collect()
 }
 
-/// Replays the batches from `start` on.
+/// Replays the batches at or after the offset `start`.
 fn replay(
     path: &Path,
     bytes: &[u8],
@@ -118,7 +118,7 @@ fn replay(
     for batch in Batches::new(bytes) {
         let batch = match batch {
             Ok(batch) => batch,
-            // An append is under way, or the file is preallocated.
+            // An append is in progress, or the file is preallocated.
             Err(BatchError::Truncated { .. } | BatchError::ZeroFilled(_)) => return Ok(()),
             Err(error) => return Err(error).with_context(reading),
         };

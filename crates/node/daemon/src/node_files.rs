@@ -1,4 +1,4 @@
-//! The configuration file of a node, and the directories that it names.
+//! Loads the configuration file of a node, and lists the directories that the file names.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,5 +1,5 @@
-//! Processes that have what a start needs: a port, or the lock of a log directory. The holder is
-//! named if this user may see it.
+//! Identifies the process that holds a port or a log directory's lock which a starting node needs.
+//! The error message names that process if the current user is allowed to see it.
 
 use std::{fmt, io};
 
@@ -13,17 +13,17 @@ use rustix::process::Pid;
 use storage::disk::{DiskError, DiskErrorKind};
 use terminal::words;
 
-/// A process that has what another one wants.
+/// A process that holds a port or a lock.
 #[derive(Debug, PartialEq, Eq)]
 struct Occupant {
     pid: Pid,
     name: String,
-    /// The command that ends it and nothing else, if it is a node that commands here see.
+    /// The command that stops only this process, if it is a node that the user's commands can find.
     stop: Option<String>,
 }
 
-/// Adds to the error of a start who has the port or the log directory, and for a node without a
-/// file the way on.
+/// Extends a startup error with the process that holds the port or the log directory. For a node
+/// without a configuration file, the error also suggests options that avoid the conflict.
 pub(super) fn name_occupant(error: Error, has_file: bool) -> Error {
     let of_port = match error.downcast_ref() {
         Some(StartError::Listen { address, source, .. })
@@ -35,14 +35,14 @@ pub(super) fn name_occupant(error: Error, has_file: bool) -> Error {
     };
     let mut causes = error.chain().filter_map(|cause| cause.downcast_ref());
     let of_lock = causes.find(|cause: &&DiskError| cause.kind() == DiskErrorKind::Locked);
-    let (occupant, way_on) = match (of_port, of_lock) {
+    let (occupant, advice) = match (of_port, of_lock) {
         (Some(port), _) => {
             let other = port.checked_add(100).unwrap_or(port - 100);
             (platform::listener(port), format!("--port {other}` uses a different port"))
         }
         (None, Some(error)) => {
-            let way_on = "--port 9192 --data DIRECTORY` starts a second node";
-            (platform::lock_holder(error.path()), way_on.to_owned())
+            let advice = "--port 9192 --data DIRECTORY` starts a second node";
+            (platform::lock_holder(error.path()), advice.to_owned())
         }
         (None, None) => return error,
     };
@@ -54,12 +54,13 @@ pub(super) fn name_occupant(error: Error, has_file: bool) -> Error {
         }
     }
     if !has_file {
-        text.push_str(&format!("; `klamm server start {way_on}"));
+        text.push_str(&format!("; `klamm server start {advice}"));
     }
     anyhow!(text)
 }
 
-/// The command that stops this node alone: no other one can have the same log directory.
+/// Returns a command that stops only this node. The command selects the node by its log directory,
+/// which no other node can share.
 fn stop_command(statement: &Statement) -> Option<String> {
     let node = statement.node.as_ref()?;
     let is_seen = statement.scope == presence::scope(&environment::variables());
@@ -93,7 +94,7 @@ mod tests {
     fn the_process_that_listens_on_a_port_is_found() {
         let own = Pid::from_raw(i32::try_from(std::process::id()).unwrap());
         for address in ["127.0.0.1:0", "[::1]:0"] {
-            // Not every machine has the second one.
+            // Not every machine has IPv6.
             let Ok(listener) = TcpListener::bind(address) else {
                 continue;
             };

@@ -1,5 +1,6 @@
-//! Connections to a running node on its own behalf: `klamm server restart` queries a secured
-//! listener with the certificate and the login with which the node reaches other nodes.
+//! Connects to a running node with that node's own credentials. `klamm server restart`, for
+//! example, queries a secured listener with the certificate and login that the node uses for other
+//! nodes.
 
 use std::sync::Arc;
 
@@ -18,7 +19,7 @@ pub(super) struct OwnAccess {
     credentials: NodeCredentials,
 }
 
-/// The node in this process, once it is ready.
+/// The configuration and address of the node in this process, available once the node is ready.
 #[derive(Debug, Clone)]
 pub struct OwnNode {
     pub config: BrokerConfig,
@@ -33,10 +34,10 @@ impl OwnNode {
         Self { config: config.clone(), listener }
     }
 
-    /// A client that connects to the node as another broker does.
+    /// Returns a builder for a client that connects to the node as another broker would.
     ///
     /// # Errors
-    /// When the node is not a broker, or its stores cannot be used.
+    /// Fails if the node is not a broker, or its key store or trust store cannot be used.
     pub fn cluster(&self) -> Result<ClusterBuilder> {
         self.cluster_with(self.config.security.clone())
     }
@@ -49,8 +50,8 @@ impl OwnNode {
 }
 
 impl OwnAccess {
-    /// # Errors
-    /// When a store or a key set cannot be used.
+    /// Loads the node's credentials. Fails if a key store, trust store or OAuth key set is
+    /// unusable.
     pub(super) fn load(config: SecurityConfig) -> Result<Self> {
         let (disk, now) = (disk::for_command(), Timestamp(clock::wall_ms() / 1000));
         let credentials = process::runtime::run(async {
@@ -67,7 +68,8 @@ impl OwnAccess {
         &self.credentials.problems
     }
 
-    /// The listeners that are open or that the node has credentials for, those of brokers first.
+    /// Returns the listeners that are unsecured or that the node has credentials for. Broker
+    /// listeners come before controller listeners.
     pub(super) fn listeners<'a>(
         &self,
         serving: &'a ServingStatement,

@@ -1,4 +1,4 @@
-//! Ports that a start needs, looked at before anything is written, started or stopped.
+//! Checks that the ports of a node are free, before a command writes, starts or stops anything.
 
 use std::net::TcpListener;
 
@@ -12,7 +12,7 @@ use crate::occupants::name_occupant;
 /// Checks that a listener can be opened.
 ///
 /// # Errors
-/// When it cannot; if another process has the port, the message says which one.
+/// Fails if the port cannot be bound. If another process holds the port, the error names it.
 pub fn check_free(name: &str, host: &str, port: u16) -> Result<()> {
     match TcpListener::bind((host, port)) {
         Ok(_) => Ok(()),
@@ -24,14 +24,14 @@ pub fn check_free(name: &str, host: &str, port: u16) -> Result<()> {
     }
 }
 
-/// Checks that the listeners of a node can be opened, apart from ports that it has already.
+/// Checks that a node can open its listeners. Skips the ports that the node already `has`.
 ///
 /// # Errors
-/// When one cannot.
+/// Fails if a port cannot be bound.
 pub fn check_listeners(config: &BrokerConfig, has: impl Fn(u16) -> bool) -> Result<()> {
     let listeners = config.listeners.listeners.iter();
     let listeners = listeners.map(|listener| {
-        // Every interface of the machine.
+        // A listener without a host binds to all interfaces.
         let host = listener.host.as_deref().unwrap_or("0.0.0.0");
         (listener.name.as_str(), host, listener.port)
     });

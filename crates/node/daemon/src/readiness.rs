@@ -1,14 +1,14 @@
-//! The readiness of the nodes and Connect workers that this user runs, for health checks.
+//! Checks that this user's nodes, Connect workers and schema registries are ready.
 
 use anyhow::{Result, ensure};
 use process::presence::{PROCESS_NAME, REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME};
 use process::running;
 use process::statement::Phase;
 
-/// Returns the number of nodes and workers.
+/// Returns the number of running nodes, workers and registries.
 ///
 /// # Errors
-/// When one of them is not ready.
+/// Fails if any of these processes is not ready.
 pub fn require_all_ready() -> Result<usize> {
     let mut count = 0;
     for (kind, name) in [

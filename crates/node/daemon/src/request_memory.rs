@@ -1,13 +1,13 @@
-//! Memory for requests: a part of what the operating system says there is, to the machine, or to
-//! the container, if that has a limit.
+//! Sizes the memory budget for requests as a share of the machine's memory, or of the container's
+//! memory limit if there is one.
 
-/// Requests in flight may have the memory divided by this.
+/// Requests in flight may use the total memory divided by this number.
 const REQUESTS_DIVISOR: u64 = 4;
 const REQUEST_BYTES_MIN: u64 = 4 << 20;
 /// The memory that is assumed if the operating system does not report it.
 const DEFAULT_MEMORY_BYTES: u64 = 256 << 20;
 
-/// Bytes that requests in flight may take together.
+/// Returns the number of bytes that all requests in flight may use together.
 pub(super) fn for_requests(memory_bytes: Option<u64>) -> usize {
     let requests =
         (memory_bytes.unwrap_or(DEFAULT_MEMORY_BYTES) / REQUESTS_DIVISOR).max(REQUEST_BYTES_MIN);

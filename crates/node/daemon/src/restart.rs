@@ -1,9 +1,9 @@
-//! `klamm server restart`: stops nodes in order and starts each again as it was started, in the
-//! background. One after the other: the next is only touched when the one before is ready, and in
-//! sync if it is a broker.
+//! `klamm server restart`: stops each node cleanly, and starts it again in the background in the
+//! way that it was started before. The command stops the next node only after the previous node is
+//! ready and, if it is a broker, back in the ISR.
 //!
-//! Not the job of this module: limits, priorities and control groups that the former process had;
-//! the new one has those of this command.
+//! A new process inherits the resource limits, priority and control group of this command, not
+//! those of the former process.
 
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
@@ -38,7 +38,7 @@ pub const CONTROL: Control = Control {
 /// Runs the command.
 ///
 /// # Errors
-/// When there is no node to restart, one does not stop, or one would not start again.
+/// Fails if there is no node to restart, a node does not stop, or a node would not start again.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -52,7 +52,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let context = || format!("restart {}, which keeps running", node.statement.name());
         let invocation = node.invocation().context("read its command line");
         let invocation = invocation.with_context(context)?;
-        // What is refused now, or is gone, would leave no node at all.
+        // Check first, because a rejected setting or a missing file would leave the node down.
         let access =
             restart_checks::check(node, &invocation, values.has(YES.long)).with_context(context)?;
         let risks = [access.problems(), &restart_risks::find(&node.statement, &access)].concat();
@@ -73,7 +73,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Says why nodes are not restarted, and how to go on with them.
+/// Returns a message that explains why `nodes` were not restarted, and how to continue.
 fn interrupted(nodes: &[RunningNode], reason: &str) -> String {
     let names: Vec<_> = nodes.iter().map(|node| node.statement.name()).collect();
     let ids = nodes.iter().filter_map(|node| Some(node.statement.node.as_ref()?.node_id));
@@ -87,14 +87,14 @@ fn interrupted(nodes: &[RunningNode], reason: &str) -> String {
     )
 }
 
-/// Returns the new process, or the exit code of one that has failed.
+/// Returns the id of the new process, or its exit code if it has failed to start.
 fn restart(
     node: &RunningNode,
     invocation: Invocation,
     deadline: Option<Instant>,
     out: &mut dyn Output,
 ) -> Result<Result<Pid, ExitCode>> {
-    stop::ask(node)?;
+    stop::request_stop(node)?;
     if !stop::wait(node, deadline, out)? {
         bail!("restart {}: it has not stopped yet", node.statement.name());
     }

@@ -1,7 +1,6 @@
-//! Checks before a node is stopped to be started again: everything that a start is refused for and
-//! that can be seen beside the node that runs.
-//!
-//! Not the job of this module: damage in its logs, which only a start finds.
+//! Checks that a node would start again, before a restart stops the node. The checks cover every
+//! reason for a failed start that is visible while the node is running. They cannot detect damaged
+//! logs, which only a start finds.
 
 use std::fs;
 use std::io::{ErrorKind, Write};
@@ -20,14 +19,15 @@ use crate::arguments::{self, Parsed};
 use crate::own_access::OwnAccess;
 use crate::{occupants, ports, start, takeover};
 
-/// A node that stops and starts writes less than this to the directory of its metadata log.
+/// An upper bound for the bytes that a restart writes to the directory of the metadata log.
 const ROOM_BYTES: usize = 1 << 20;
 
-/// Checks that a node could start as it was started, but for its own ports and locks.
-/// Returns its credentials.
+/// Checks that a node could start with the same invocation, and returns its credentials. The ports
+/// and locks that the node itself holds count as free.
 ///
 /// # Errors
-/// When it could not, or if not `is_confirmed`, when other nodes would not admit it.
+/// Fails if the node could not start. Unless `is_confirmed`, also fails if other nodes would reject
+/// it.
 pub(super) fn check(
     node: &RunningNode,
     invocation: &Invocation,
@@ -44,11 +44,11 @@ pub(super) fn check(
     }
     let config = check_start(invocation)?;
     check_locks(node, &config)?;
-    // A starting node holds ports on which it does not listen yet, and those cannot be seen.
+    // A starting node holds ports on which it does not listen yet, so their owner is not visible.
     let is_starting = node.statement.serving.is_none();
     ports::check_listeners(&config, |port| is_starting || platform::listens(node.pid, port))?;
     check_room(&config.node.metadata_log_dir)?;
-    // The settings of other nodes are only assumed, so the operator can overrule this.
+    // The check only guesses the settings of other nodes, so the operator can overrule the result.
     if !is_confirmed
         && let Some(reason) = runtime::block_on(takeover::check_admission(&config))?.first()
     {
@@ -57,8 +57,8 @@ pub(super) fn check(
     OwnAccess::load(config.security)
 }
 
-/// Checks that what the node was started with is still there, and that its configuration and its
-/// log directories would be accepted now. Returns the configuration.
+/// Checks that the node's working directory and program still exist, and that a start would accept
+/// its configuration and log directories. Returns the configuration.
 fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     let directory = &invocation.directory;
     let listed = fs::read_dir(directory);
@@ -85,8 +85,8 @@ fn check_start(invocation: &Invocation) -> Result<BrokerConfig> {
     runtime::block_on(start::check(&arguments, &variables, directory, disk.as_ref()))?
 }
 
-/// Asks the program whether it accepts its arguments. It may have been replaced by an older release
-/// or by a build with fewer features. With `--version`, it exits after parsing them.
+/// Checks that the program accepts the node's arguments, because an older release or a build with
+/// fewer features may have replaced it. With `--version`, the program exits after parsing.
 fn check_arguments(invocation: &Invocation) -> Result<()> {
     let mut command = Command::new(&invocation.program);
     if let Some((name, arguments)) = invocation.arguments.split_first() {
@@ -114,8 +114,8 @@ fn check_locks(node: &RunningNode, config: &BrokerConfig) -> Result<()> {
     Ok(())
 }
 
-/// Whether there is room for a start, which writes to the metadata log before the node serves. One
-/// that runs serves reads on a full disk, too.
+/// Checks for free disk space. A running node still serves reads on a full disk, but a starting
+/// node must write to the metadata log before it serves anything.
 fn check_room(directory: &Path) -> Result<()> {
     let file = platform::create_nameless(directory);
     match file.and_then(|mut file| file.write_all(&vec![0xff; ROOM_BYTES])) {
@@ -123,7 +123,7 @@ fn check_room(directory: &Path) -> Result<()> {
             let context = || format!("check for free disk space in {}", directory.display());
             Err(error).with_context(context)
         }
-        // Not every file system has files without a name.
+        // Other errors are ignored, because not every file system supports unnamed files.
         _ => Ok(()),
     }
 }

@@ -1,7 +1,8 @@
-//! Warnings before a restart that would cause an outage because other nodes are down: it takes the
-//! majority of the voters, or leaves partitions below `min.insync.replicas` or without a leader.
+//! Warns before a restart that would cause an outage because other nodes are down. Such a restart
+//! leaves the quorum without a majority, or partitions below `min.insync.replicas` or without a
+//! leader.
 //!
-//! Not the job of this module: outages that no other order of restarts avoids, such as those of a
+//! There is no warning for an outage that no order of restarts could avoid, such as that of a
 //! single voter or of a partition with one replica.
 //!
 //! Invariant: a node that cannot be queried is restarted without a warning.
@@ -22,7 +23,7 @@ use tokio::time::timeout;
 
 use crate::own_access::OwnAccess;
 
-/// The risks of restarting this node now, as its own listeners report the cluster.
+/// Returns the risks of restarting this node now, based on the node's own view of the cluster.
 pub(super) fn find(statement: &Statement, access: &OwnAccess) -> Vec<String> {
     let (Phase::Ready, Some(node), Some(serving)) =
         (statement.phase, &statement.node, &statement.serving)
@@ -35,15 +36,15 @@ pub(super) fn find(statement: &Statement, access: &OwnAccess) -> Vec<String> {
     let found = runtime::run(async {
         let cluster = timeout(SILENCE, access.builder(listener).connect()).await??;
         if listener.is_for_controllers {
-            timeout(SILENCE, ask_controller(&cluster, node.node_id)).await?
+            timeout(SILENCE, query_controller(&cluster, node.node_id)).await?
         } else {
-            ask_broker(&cluster, &listener.address, node.node_id).await
+            query_broker(&cluster, &listener.address, node.node_id).await
         }
     });
     found.unwrap_or_default()
 }
 
-async fn ask_controller(cluster: &Cluster, id: i32) -> Result<Vec<String>> {
+async fn query_controller(cluster: &Cluster, id: i32) -> Result<Vec<String>> {
     let metadata = cluster.metadata();
     let state = match metadata.controller_id().and_then(|active| metadata.node(active)) {
         Some(active) if cluster.connection(active.id, Purpose::CONTROL).await.is_ok() => {
@@ -54,7 +55,7 @@ async fn ask_controller(cluster: &Cluster, id: i32) -> Result<Vec<String>> {
     Ok(quorum_risk(&state, id).into_iter().collect())
 }
 
-async fn ask_broker(cluster: &Cluster, address: &Address, id: i32) -> Result<Vec<String>> {
+async fn query_broker(cluster: &Cluster, address: &Address, id: i32) -> Result<Vec<String>> {
     let probe = Probe::new(cluster, SILENCE);
     let quorum = QuorumState::describe(&probe, address).await;
     let topology = Topology::collect(&probe, address).await?;

@@ -1,6 +1,5 @@
-//! `klamm server start`: a node from its start to its stop, as a process.
-//!
-//! Not the job of this module: what comes before (`start`), and what the node does.
+//! `klamm server start`: runs a node in this process, from its start to its stop. The module
+//! `start` prepares the node, and the crate `broker` implements it.
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -33,14 +32,14 @@ use crate::{OwnNode, START, presence};
 const UNOPTIMIZED: &str = "this build is unoptimized and many times slower than a release build, \
     which `cargo install --locked --path crates/cli` installs";
 
-/// A node without a vote is ready after this time, and its log has the reason.
+/// A node that has not become a voter within this time is ready anyway. Its log has the reason.
 const VOTE_TIMEOUT: Duration = Duration::from_secs(30);
 const VOTE_INTERVAL: Duration = Duration::from_millis(50);
 
 /// Runs the command.
 ///
 /// # Errors
-/// When the node cannot start, or cannot go on.
+/// Fails if the node cannot start, or fails while it is running.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let arguments = match arguments::parse(&call.program, &call.arguments)? {
         Parsed::Start(arguments) => arguments,
@@ -54,7 +53,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     run_node(&arguments, &environment::variables(), &|_| {}, out)
 }
 
-/// The start that these arguments ask for, of this program; its log may be JSON.
+/// Builds the command that starts this program in the background. `is_json` selects a JSON log.
 fn launch(call: &Call, arguments: &StartArguments, is_json: bool) -> Result<Launch> {
     let mut words: Vec<OsString> = match call.program == START {
         true => vec![START.into()],
@@ -83,7 +82,7 @@ fn launch(call: &Call, arguments: &StartArguments, is_json: bool) -> Result<Laun
 /// Runs a node in this process until a signal stops it. `on_ready` must not block.
 ///
 /// # Errors
-/// When the node fails.
+/// Fails if the node cannot start, or fails while it is running.
 pub fn run_node(
     arguments: &StartArguments,
     variables: &[(String, String)],
@@ -106,12 +105,11 @@ pub fn run_node(
     Ok(ExitCode::from(stopped?.exit_code()))
 }
 
-/// A process with a node in it.
 struct Running<'p> {
     process: &'p Process,
     presence: Presence,
     on_ready: &'p dyn Fn(&OwnNode),
-    /// Until the node is ready.
+    /// The command that has launched this process and waits for it, until the node is ready.
     starter: Option<Starter>,
 }
 
@@ -140,13 +138,13 @@ impl Running<'_> {
             tracing::info!("{UNOPTIMIZED}");
         }
         let line = ready_line(&node, &config, is_new);
-        // The output may be closed or full; the node runs without it, as it does without its log.
+        // The output may be closed or full. As with a failed log, the node keeps running.
         let _ = running::print_ready(getpid(), &format!("{line}\n"), out);
         process::notify_systemd(&[NotifyState::Ready, NotifyState::Status(&line)]);
         let console =
             arguments.console_port.and_then(|port| self.start_console(&node, &config, port, out));
         if let Some(starter) = self.starter.take() {
-            // The starter shows standard error, and not the log.
+            // The launching command shows standard error but not the log, so repeat the warnings.
             for warning in node.warnings() {
                 let _ = writeln!(io::stderr(), "warning: node {}: {warning}", config.node.id);
             }
@@ -208,7 +206,7 @@ impl Running<'_> {
         let config = Arc::new(config);
         let node = Node::start(environment, Arc::clone(&config), directories).await;
         let node = node.context("start node")?;
-        // Until all have a vote, the quorum does not survive the loss of one node.
+        // Until all controllers are voters, the quorum cannot survive the loss of one node.
         let deadline = Instant::now() + VOTE_TIMEOUT;
         while arguments.waits_for_vote && !node.is_voter() && Instant::now() < deadline {
             tokio::time::sleep(VOTE_INTERVAL).await;
@@ -216,7 +214,7 @@ impl Running<'_> {
         Ok(Started { node, config, is_new })
     }
 
-    /// The node keeps running without a console that fails to start.
+    /// Starts the console. If that fails, prints a warning and lets the node keep running.
     fn start_console(
         &self,
         node: &Node,
@@ -226,7 +224,7 @@ impl Running<'_> {
     ) -> Option<NodeConsole> {
         let started = NodeConsole::start(node, config, port, out.objects().is_some());
         let _ = match &started {
-            // In the background, the output is a log file, which must not get the token.
+            // In the background, the output is a log file, which must not contain the access token.
             Ok(_) if self.starter.is_some() => Ok(()),
             Ok(console) => console_url::log_url(&console.url, out),
             Err(error) => writeln!(io::stderr(), "warning: {error:#}"),
@@ -235,7 +233,7 @@ impl Running<'_> {
     }
 }
 
-/// A node that serves.
+/// A node that is serving requests.
 struct Started {
     node: Node,
     config: Arc<BrokerConfig>,
@@ -243,7 +241,7 @@ struct Started {
     is_new: bool,
 }
 
-/// The line that says which node is ready, where it listens, and where its data is.
+/// Returns the line that says which node is ready, where it listens, and where its data is.
 fn ready_line(node: &Node, config: &BrokerConfig, is_new: bool) -> String {
     let listeners = node.listeners().iter();
     let listeners: Vec<_> =

@@ -1,14 +1,14 @@
-//! The runtimes of a node:
-//! - one with a thread for each processor, for requests and data, and a spare thread that a hanging
-//!   disk cannot block;
-//! - a second such runtime for connections and fetchers that move bulk data, so that small
-//!   requests do not queue behind megabytes;
-//! - one with a single thread for the control plane (quorum, controller, heartbeats), so that a
-//!   busy data path does not cost an election;
-//! - one with a thread for every two processors, for TLS handshakes, so that a burst of new
-//!   connections does not delay requests.
+//! Creates the four tokio runtimes of a node:
+//! - The data runtime serves requests. It has a thread for each processor, and a spare thread that
+//!   a hanging disk cannot block.
+//! - The bulk runtime has the same size, and runs the connections and fetchers that move much data,
+//!   so that small requests do not queue behind megabytes.
+//! - The control runtime has one thread for the quorum, the controller and the heartbeats, so that
+//!   heavy traffic cannot cause an election.
+//! - The TLS runtime performs handshakes with a thread for every two processors, so that a burst of
+//!   new connections does not delay requests.
 //!
-//! Handling two ready sockets before waking another worker saves no CPU time.
+//! Letting a worker handle two ready sockets before it wakes another worker saves no CPU time.
 
 use std::{env, io, thread};
 
@@ -18,7 +18,7 @@ use tokio::runtime::{Builder, Handle, Runtime};
 /// a blocked worker. Threads start only when they are needed.
 const BLOCKING_THREADS_MAX: usize = 4096;
 
-/// The runtimes that a node is given, besides the one on which it starts.
+/// Handles to the runtimes other than the data runtime, on which the node starts.
 #[derive(Debug)]
 pub(crate) struct Handles {
     pub control: Handle,
@@ -26,7 +26,6 @@ pub(crate) struct Handles {
     pub(crate) bulk: Handle,
 }
 
-/// All runtimes.
 #[derive(Debug)]
 pub(crate) struct Runtimes {
     pub data: Runtime,
@@ -36,10 +35,7 @@ pub(crate) struct Runtimes {
 }
 
 impl Runtimes {
-    /// Starts their threads.
-    ///
-    /// # Errors
-    /// When the operating system refuses them.
+    /// Starts the runtimes. Fails if the operating system cannot create their threads.
     pub(crate) fn start() -> io::Result<Self> {
         let configured = env::var("TOKIO_WORKER_THREADS").ok().and_then(|count| count.parse().ok());
         let count =
@@ -56,7 +52,7 @@ impl Runtimes {
             .thread_name("klamm-control")
             .enable_all()
             .build()?;
-        // Sockets and timers stay with the runtime that has created them, so it needs no driver.
+        // Sockets and timers stay with the runtime that created them, so this one needs no driver.
         let tls = Builder::new_multi_thread()
             .worker_threads(count.div_ceil(2))
             .thread_name("klamm-tls")
@@ -70,8 +66,8 @@ impl Runtimes {
         Handles { control, tls, bulk }
     }
 
-    /// Ends them without waiting for work that hangs in a disk: whoever wanted it waited for it, or
-    /// has given it up.
+    /// Shuts down the runtimes without waiting for operations that hang on a disk. The caller of
+    /// each operation has already either waited for the result or abandoned it.
     pub(crate) fn end(self) {
         self.data.shutdown_background();
         self.bulk.shutdown_background();
@@ -90,15 +86,15 @@ mod tests {
     fn a_disk_that_does_not_answer_holds_up_no_end() {
         let runtimes = Runtimes::start().unwrap();
         let (begun, has_begun) = mpsc::channel();
-        let (answer, answered) = mpsc::channel::<()>();
+        let (release, released) = mpsc::channel::<()>();
         runtimes.data.spawn_blocking(move || {
             begun.send(()).unwrap();
-            // Fails when the test is over.
-            let _ = answered.recv();
+            // This call blocks until the test drops the sender.
+            let _ = released.recv();
         });
         has_begun.recv().unwrap();
         runtimes.end();
-        drop(answer);
+        drop(release);
     }
 
     #[test]

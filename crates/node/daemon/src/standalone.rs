@@ -1,10 +1,10 @@
-//! A node that is started without a file argument formats its directories itself, as the
-//! apache/kafka image does: a container has no other opportunity.
+//! Formats the directories of a node that starts without a file argument. The apache/kafka image
+//! does the same, because a container has no other opportunity to format them.
 //!
 //! Invariants:
 //! - All nodes with a configured quorum get the same cluster id, with or without `CLUSTER_ID`.
-//! - A controller makes itself the only voter only if its configuration names no other controller
-//!   and does not ask to join one.
+//! - A controller makes itself the only voter only if its configuration names no other controller,
+//!   and does not request to join a quorum.
 
 use std::path::Path;
 
@@ -26,11 +26,11 @@ const DEFAULT_CLUSTER_ID: &str = "5L6g3nShT-eMCtK--X86sw";
 /// The variable for `--initial-controllers`, as in Bitnami's image.
 const INITIAL_CONTROLLERS: &str = "KAFKA_INITIAL_CONTROLLERS";
 
-/// Formats the directories unless that of the metadata log is formatted, and says whether it did.
+/// Formats the directories unless the metadata log directory is formatted. Returns whether it did.
 ///
 /// # Errors
-/// When another process uses the directory, the node's cluster or first voters are unknown, or
-/// the disk fails.
+/// Fails if another process uses the directory, the node's cluster id or initial voters are
+/// unknown, or the disk fails.
 pub(super) async fn format_if_new(
     disk: &dyn Disk,
     transport: &dyn Transport,
@@ -42,7 +42,7 @@ pub(super) async fn format_if_new(
     let wanted = wanted_cluster_id(variables);
     let directory = &config.node.metadata_log_dir;
     NodeDirectories::check_location(disk, config).await?;
-    // Two nodes that begin at once must not both write.
+    // If two nodes start at the same time, only one of them may format the directory.
     let _lock = lock(disk, directory).await?;
     if let Some(meta) = read_meta_properties(disk, directory).await? {
         let found = meta.cluster_id.unwrap_or_default();
@@ -101,8 +101,8 @@ pub(super) fn wanted_cluster_id(variables: &[(String, String)]) -> Option<(&'sta
     CLUSTER_IDS.into_iter().find_map(|name| Some((name, variable(variables, name)?)))
 }
 
-/// The cluster id of a node without `CLUSTER_ID`: random only if no other node can be meant to
-/// share it.
+/// Returns the cluster id for a node without `CLUSTER_ID`. The id is random only if no quorum is
+/// configured, because other nodes may otherwise need the same id.
 fn default_cluster_id(config: &BrokerConfig, random: &Random) -> Result<String> {
     if !config.settings().is_preset("controller.quorum.bootstrap.servers") {
         tracing::info!("CLUSTER_ID is not set: using {DEFAULT_CLUSTER_ID}, as apache/kafka does");
@@ -156,7 +156,7 @@ async fn initial_voters(
              KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS to its own advertised address"
         );
     }
-    // As `--no-initial-controllers`: the voters come from the leader's log.
+    // As with `--no-initial-controllers`, the node learns the voters from the leader's log.
     Ok(InitialVoters::Static)
 }
 

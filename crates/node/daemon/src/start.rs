@@ -1,7 +1,5 @@
-//! Preparations for a node: sets up the process, reads the configuration, and formats the log
-//! directories if they may be, and locks them.
-//!
-//! Not the job of this module: the node.
+//! Prepares the start of a node: sets up the process, reads the configuration, formats the log
+//! directories if that is allowed, and locks them. The module `run` then starts the node.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -32,7 +30,7 @@ use crate::log_levels::{self, LogLevels};
 use crate::runtimes::{Handles, Runtimes};
 use crate::{container, first_start, host_name, request_memory, standalone};
 
-/// A process that is fit for a node.
+/// A process that has been set up to run a node.
 #[derive(Debug)]
 pub(crate) struct Process {
     pub(crate) runtimes: Runtimes,
@@ -46,18 +44,18 @@ pub(crate) struct Process {
 pub(crate) struct Prepared {
     pub environment: Environment,
     pub config: BrokerConfig,
-    /// Locked, and this node's.
+    /// The node's own directories, which are locked.
     pub directories: NodeDirectories,
     /// Whether the directories were formatted just now.
     pub(crate) is_new: bool,
 }
 
 impl Process {
-    /// Begins the log, bounds the freed memory that is kept, raises the limit of descriptors, and
-    /// starts the runtimes.
+    /// Sets up logging, limits the freed memory that the allocator keeps, raises the limit of file
+    /// descriptors, and starts the runtimes.
     ///
     /// # Errors
-    /// When `KLAMM_LOG` is not as it should be, or the operating system refuses threads.
+    /// Fails if `KLAMM_LOG` is invalid, or the operating system cannot create threads.
     pub(crate) fn begin(variables: &[(String, String)], is_log_json: bool) -> Result<Self> {
         let log_levels = log_levels::install_for_node(variables, is_log_json)?;
         c_library::share_heaps();
@@ -67,10 +65,10 @@ impl Process {
         Ok(Self { log_levels, runtimes, descriptors_max })
     }
 
-    /// Prepares a node of these arguments and environment variables; runs on the data runtime.
+    /// Prepares a node from these arguments and environment variables. Runs on the data runtime.
     ///
     /// # Errors
-    /// When the configuration is refused, or the log directories are not this node's to use.
+    /// Fails if the configuration is invalid, or this node may not use the log directories.
     pub(crate) async fn prepare(
         &self,
         arguments: &StartArguments,
@@ -107,12 +105,11 @@ impl Process {
     }
 }
 
-/// Reads the configuration of a node with these arguments and environment variables that works in
-/// `directory`, and checks that it would start on its log directories if nobody used them. Returned
-/// paths are absolute.
+/// Checks that a node with these arguments, variables and working `directory` would start, provided
+/// that no other process uses its log directories. Returns the configuration, with absolute paths.
 ///
 /// # Errors
-/// When it would not, with the reason.
+/// Fails with the reason why the node would not start.
 pub(super) async fn check(
     arguments: &StartArguments,
     variables: &[(String, String)],
@@ -137,15 +134,15 @@ pub(super) async fn check(
     Ok(config)
 }
 
-/// Everything that a configuration is made of.
+/// The inputs from which a configuration is loaded.
 struct Invocation<'a> {
     arguments: &'a StartArguments,
     variables: &'a [(String, String)],
-    /// For a node without a file.
+    /// The log directory of a node that has no file argument.
     data_directory: &'a Path,
-    /// Used if it exists and no file is named.
+    /// The configuration file to use if it exists and the arguments name no file.
     mounted_file: &'a Path,
-    /// Relative paths of the configuration begin there.
+    /// The base of the relative paths in the configuration.
     working_directory: &'a Path,
 }
 
@@ -202,7 +199,7 @@ async fn prepare(
         transport: Arc::new(transport.with_host_name(name.await)),
         clock,
         random,
-        // Each wheel has its own wakeups, so four workers share one.
+        // Each timer wheel causes its own wakeups, so four workers share one wheel.
         timers: Timers::start_sharded(
             tokio::runtime::Handle::current().metrics().num_workers() / 4,
         ),
@@ -232,7 +229,7 @@ fn transport(config: &BrokerConfig) -> TcpTransport {
     })
 }
 
-/// The error of a start whose log directories are refused.
+/// Builds the error for a start whose log directories were rejected.
 async fn refusal(
     error: DirectoriesError,
     invocation: &Invocation<'_>,
@@ -256,8 +253,8 @@ async fn refusal(
     name_format_command(error, invocation, config).await.context("prepare log directories")
 }
 
-/// Adds to the error of a directory that is not formatted the command that formats it, from
-/// wherever it is run. The paths of `config` are those of the file.
+/// If a directory is not formatted, extends the error with a format command that works from any
+/// working directory. `config` must have the paths as they are written in the file.
 async fn name_format_command(
     error: DirectoriesError,
     invocation: &Invocation<'_>,
@@ -363,7 +360,7 @@ impl Invocation<'_> {
         Ok(())
     }
 
-    /// Reads the configuration and logs what is odd about it.
+    /// Loads the configuration, and logs its warnings.
     fn load_config(&self) -> Result<BrokerConfig> {
         let named = self.arguments.file.as_deref();
         let file = named.or_else(|| Some(self.mounted_file).filter(|file| file.exists()));

@@ -1,7 +1,7 @@
-//! `klamm server status`: the nodes that run, for people, as objects or as one JSON document.
+//! `klamm server status`: prints the running nodes as text, as JSON lines or as one JSON document.
 //!
-//! The exit code is as the Linux Standard Base has it for services: 0 if at least one runs and all
-//! are ready, 3 if none runs; 4 if one is not ready, for then one cannot say yet.
+//! The exit codes follow the Linux Standard Base: 0 if at least one node runs and all are ready, 3
+//! if no node runs, and 4 (status unknown) if a node is not ready.
 
 use std::path::Path;
 use std::process::ExitCode;
@@ -30,7 +30,7 @@ pub const CONTROL: Control = Control {
     operand: "",
 };
 
-/// The version of the document: it changes when a key goes or means something else.
+/// The version of the JSON document. It changes when a key is removed or changes its meaning.
 const DOCUMENT_VERSION: u32 = 1;
 
 pub const NONE_RUNS: u8 = 3;
@@ -39,7 +39,7 @@ pub const NOT_READY: u8 = 4;
 /// Runs the command.
 ///
 /// # Errors
-/// When an option makes no sense, or it cannot be seen what runs.
+/// Fails if an option is invalid, or the running processes cannot be listed.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -59,7 +59,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// For people, or one document for programs.
+/// Formats the nodes as text for people, or as one JSON document.
 fn text(nodes: &[RunningNode], is_document: bool) -> String {
     if is_document {
         let nodes: Vec<_> = nodes.iter().map(json_object).collect();
@@ -127,7 +127,7 @@ fn faults_of(condition: &Condition) -> Vec<String> {
     offline.chain(of_quorum.map(|(_, fault)| fault.to_owned())).collect()
 }
 
-/// A time in milliseconds since 1970.
+/// Formats a time that is given in milliseconds since the Unix epoch.
 fn time(at_ms: u64) -> String {
     format!("{} UTC", Moment::at(at_ms.cast_signed()))
 }

@@ -1,7 +1,6 @@
-//! `klamm server stop`, and `kafka-server-stop`, which is Kafka's script: that one does not wait,
-//! minds two options and no other argument, and sends another signal if `SIGNAL` says so.
-//!
-//! Not the job of this module: what a node does then.
+//! `klamm server stop` and `kafka-server-stop`. Like Kafka's script, `kafka-server-stop` does not
+//! wait for the nodes, ignores arguments other than `--node-id`, `--process-role` and `--help`, and
+//! sends the signal that the variable `SIGNAL` names. In the node, `run` handles the signal.
 
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
@@ -27,13 +26,13 @@ pub const CONTROL: Control = Control {
 /// The name of Kafka's script.
 const SCRIPT: &str = "kafka-server-stop";
 
-/// The environment variable that tells the script another signal than TERM.
+/// The environment variable that makes the script send a signal other than TERM.
 const SIGNAL: &str = "SIGNAL";
 
 /// Runs the command.
 ///
 /// # Errors
-/// When there is no node to stop, or one does not stop.
+/// Fails if there is no node to stop, or a node does not stop.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if call.program == SCRIPT && !call.arguments.iter().any(|each| each == "--help") {
         return run_as_script(&call.arguments, out);
@@ -46,11 +45,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Stops nodes and waits for them. Controllers are last: brokers that stop need one to hand their
-/// partitions over, and wait for it for minutes.
+/// Stops the nodes, and waits until they have exited. Controllers stop last, because a stopping
+/// broker needs a controller to hand over its partitions, and would wait minutes for one.
 ///
 /// # Errors
-/// When there is none, or one does not stop.
+/// Fails if `nodes` is empty, or a node does not stop.
 pub fn stop_nodes(
     nodes: &[RunningNode],
     deadline: Option<Instant>,
@@ -66,7 +65,7 @@ pub fn stop_nodes(
     let mut running = 0;
     for group in [brokers, controllers] {
         for node in &group {
-            ask(node)?;
+            request_stop(node)?;
         }
         for node in &group {
             running += usize::from(!wait(node, deadline, out)?);
@@ -78,7 +77,7 @@ pub fn stop_nodes(
     }
 }
 
-/// When to wait no longer, from now on; none if the options do not say.
+/// Returns the deadline that `--timeout-seconds` sets, counted from now, if the option is given.
 pub fn deadline(values: &Values) -> Result<Option<Instant>> {
     let given = values.last(TIMEOUT_SECONDS.long);
     let seconds = given.map(|text| {
@@ -86,17 +85,16 @@ pub fn deadline(values: &Values) -> Result<Option<Instant>> {
         text.parse().with_context(context)
     });
     let wait = seconds.transpose()?.map(Duration::from_secs);
-    // Later than any clock can say is never.
+    // A deadline that overflows the clock counts as no deadline.
     Ok(wait.and_then(|wait| Instant::now().checked_add(wait)))
 }
 
-/// Asks a node to stop.
-pub(super) fn ask(node: &RunningNode) -> Result<()> {
+pub(super) fn request_stop(node: &RunningNode) -> Result<()> {
     let context = || format!("signal {}", process_name(node));
     node.ask_to_stop().with_context(context)
 }
 
-/// Waits for a node that was asked to, says what has come of it, and whether it has stopped.
+/// Waits for a signaled node to exit, prints the outcome, and returns whether the node has exited.
 pub fn wait(node: &RunningNode, deadline: Option<Instant>, out: &mut dyn Output) -> Result<bool> {
     let context = || format!("wait for {}", process_name(node));
     let has_ended = node.wait(deadline).with_context(context)?;
@@ -106,7 +104,7 @@ pub fn wait(node: &RunningNode, deadline: Option<Instant>, out: &mut dyn Output)
     Ok(has_ended)
 }
 
-/// With the names that the status has.
+/// Returns the outcome as JSON, with the same keys as `klamm server status`.
 fn object(node: &RunningNode, has_ended: bool) -> Object {
     let state = if has_ended { "stopped" } else { "stopping" };
     let known = node.statement.node.as_ref();
@@ -142,7 +140,7 @@ fn run_as_script(arguments: &[String], out: &mut dyn Output) -> Result<ExitCode>
         return Ok(ExitCode::FAILURE);
     }
     for node in nodes {
-        // The script compares texts, and is content when none is equal.
+        // Kafka's script compares the values as strings, and succeeds even if no node matches.
         let statement = node.statement.node.as_ref();
         let is_meant = match (node_id, roles) {
             (Some(id), _) => statement.is_some_and(|node| node.node_id.to_string() == id),
@@ -151,7 +149,7 @@ fn run_as_script(arguments: &[String], out: &mut dyn Output) -> Result<ExitCode>
         };
         match (is_meant, signal) {
             (false, _) => {}
-            (true, Signal::TERM) => ask(&node)?,
+            (true, Signal::TERM) => request_stop(&node)?,
             (true, signal) => node.signal(signal)?,
         }
     }
@@ -164,7 +162,7 @@ fn has_roles(roles: &[String], text: &str) -> bool {
     roles == given
 }
 
-/// The value behind an option, in the same argument or in the next.
+/// Returns the value of an option, which is given as `--long=value` or as `--long value`.
 fn value<'a>(arguments: &'a [String], long: &str) -> Option<&'a str> {
     let mut rest = arguments.iter();
     while let Some(argument) = rest.next() {
@@ -181,7 +179,7 @@ fn value<'a>(arguments: &'a [String], long: &str) -> Option<&'a str> {
     None
 }
 
-/// The signal of a name, as `kill -s` takes it.
+/// Parses the name or number of a signal, as `kill -s` accepts it.
 fn signal(name: &str) -> Option<Signal> {
     let name = name.to_uppercase();
     match name.strip_prefix("SIG").unwrap_or(&name) {

@@ -1,10 +1,11 @@
-//! A broker's validation of records, with the client of a schema registry.
+//! Validates the schemas of produced records on a broker, with a schema registry client.
 //!
 //! Invariants:
-//! - A topic has one look-up at a time, and at most 100 per second. Bad ids in one topic do not
-//!   delay another topic.
-//! - After its first invalid record, a batch causes no look-up.
-//! - A look-up outlasts the request that began it, so a slow registry fills the cache too.
+//! - Each topic has at most one registry lookup in flight, and at most 100 lookups per second. Bad
+//!   schema ids in one topic therefore do not delay another topic.
+//! - After its first invalid record, a batch causes no further lookup.
+//! - A lookup continues after its Produce request has ended, so even a slow registry fills the
+//!   cache.
 
 use std::collections::HashMap;
 use std::pin::pin;
@@ -27,15 +28,15 @@ use tracing::{info, warn};
 
 const LOOKUP_INTERVAL: Duration = Duration::from_millis(10);
 const SLOW_LOOKUP: Duration = Duration::from_secs(2);
-/// The validation of payloads yields at this interval, to other connections and to its deadline.
+/// Payload validation yields at this interval, so that other connections and its timeout can run.
 const TIME_SLICE: Duration = Duration::from_millis(20);
-/// The number of records that a response names.
+/// The most invalid records that a response names.
 const VIOLATION_COUNT_MAX: usize = 1000;
 
 #[derive(Debug)]
 struct Validator {
     registry: Registry,
-    /// The locks of the topics that have a look-up.
+    /// A lock for each topic that has a lookup in flight.
     turns: Mutex<HashMap<String, Weak<tokio::sync::Mutex<()>>>>,
     is_failing: Arc<AtomicBool>,
     time_slice: Duration,
@@ -50,12 +51,12 @@ struct PartCheck<'a> {
     checks_payload: bool,
     /// The last valid schema, with the indexes of its Protobuf message.
     accepted: Option<(Arc<Writer>, Vec<usize>)>,
-    /// The schema that the last look-up has refused.
+    /// The schema id that the last lookup has refused, and the reason.
     refused: Option<(SchemaId, Error)>,
 }
 
-/// None without a URL. Invalid settings do not prevent the start, because only topics with
-/// validation need them.
+/// Returns `None` if the registry's URL is missing or its settings are invalid. Invalid settings do
+/// not prevent the start, because only topics with validation need the registry.
 pub(super) fn validator(config: &BrokerConfig, _: &Findings) -> Option<Arc<dyn SchemaValidator>> {
     let settings = config.settings().schema_registry();
     settings.get("schema.registry.url")?;
@@ -89,7 +90,7 @@ impl SchemaValidator for Validator {
             });
         Box::pin(async move {
             let (mut violations, mut yielded_at) = (Vec::new(), Instant::now());
-            // The append refuses a batch with a malformed record.
+            // A malformed record ends the loop, because the append refuses such a batch anyway.
             for (batch_index, record) in (0..).zip(records.map_while(Result::ok)) {
                 for check in checks.iter_mut().flatten() {
                     let mut checked = check.check(&record);
@@ -124,7 +125,7 @@ impl Validator {
         Self { registry, turns: Mutex::default(), is_failing: Arc::default(), time_slice }
     }
 
-    /// Repeats a check until the cache has its schema. Fails if the registry does.
+    /// Looks up schemas until the check can complete from the cache. Fails if the registry fails.
     async fn look_up(
         &self,
         check: &mut PartCheck<'_>,
@@ -180,7 +181,7 @@ impl Validator {
 }
 
 impl PartCheck<'_> {
-    /// None if the part is null.
+    /// Parses the key or the value. Returns `None` if that part of the record is null.
     fn frame<'r>(&self, record: &RecordView<'r>) -> Option<schema::Result<Frame<'r>>> {
         let bytes = self.part.choose(record.key, record.value)?;
         Some(Frame::parse(bytes, self.part.id_in_view(record)).map_err(Error::from))
@@ -202,7 +203,7 @@ impl PartCheck<'_> {
         self.check(record)
     }
 
-    /// The schema of a frame, if the right subject has it.
+    /// Returns the schema of a frame, if the schema is registered under the right subject.
     fn find(&self, frame: &Frame<'_>) -> schema::Result<(Arc<Writer>, Vec<usize>)> {
         let writer = self.registry.schema(frame.id, None)?;
         let schema = writer.definition.schema();

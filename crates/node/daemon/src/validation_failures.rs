@@ -1,5 +1,5 @@
-//! Tells `klamm cluster health` that a broker refuses valid records, because it cannot check their
-//! schemas.
+//! Reports to `klamm cluster health` that a broker refuses records which may be valid, because it
+//! cannot check their schemas.
 //!
 //! Only a refused batch raises the finding, so a registry that no topic needs may be down.
 
@@ -16,7 +16,7 @@ use protocol::records::StoredRecords;
 use protocol::sync::lock;
 use tokio::time::{Instant, sleep_until};
 
-/// Producers retry much more often, so a finding lasts for as long as they fail.
+/// The lifetime of a finding. Producers retry much more often, so it lasts as long as they fail.
 const DURATION: Duration = Duration::from_secs(30);
 
 /// The finding of each topic, with the time at which it ends.
@@ -24,7 +24,7 @@ type Raised = Arc<Mutex<BTreeMap<String, (RaisedFinding, Instant)>>>;
 
 #[derive(Debug)]
 struct Reporting {
-    /// None if the broker has no registry.
+    /// `None` if the broker has no registry.
     validator: Option<Arc<dyn SchemaValidator>>,
     node_id: i32,
     findings: Findings,

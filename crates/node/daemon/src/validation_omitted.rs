@@ -22,7 +22,7 @@ pub(super) fn validator(
     config: &BrokerConfig,
     findings: &Findings,
 ) -> Option<Arc<dyn SchemaValidator>> {
-    // With the URL, the broker looks to `cluster health` as if it could validate.
+    // If the URL is set, `cluster health` would otherwise assume that the broker can validate.
     let has_url = config.settings().schema_registry().contains_key("schema.registry.url");
     let finding = has_url.then(|| {
         tracing::warn!("cannot validate schemas: {REASON}");

@@ -30,7 +30,7 @@ use crate::{GROUP, Order, OrderKey, PastStep, Progress, State, Step, Store, Surv
 /// most partitions are small.
 const ROUND_TIME_MIN: Duration = Duration::from_millis(25);
 const ROUND_TIME_MAX: Duration = Duration::from_secs(1);
-/// The time after which the progress is stored again, as a sign of life.
+/// The time after which unchanged progress is stored again, to show that the executor is alive.
 const SAVE_INTERVAL_MS: u64 = 2000;
 /// The time without a copied byte after which a step gets another target.
 const STALL_TIME: Duration = Duration::from_secs(120);
@@ -38,7 +38,7 @@ const STALL_TIME: Duration = Duration::from_secs(120);
 const FAILING_TIME_MAX: Duration = Duration::from_secs(300);
 /// The number of queued steps that a round considers.
 const LOOKAHEAD: usize = 200;
-/// The most plans for one order to balance. Live traffic would otherwise keep the order open.
+/// The most plans for one balancing order. Live traffic would otherwise keep the order open.
 const PLAN_COUNT_MAX: usize = 4;
 
 /// Something that the executor has done or noticed.
@@ -90,7 +90,7 @@ impl<'a> Executor<'a> {
     /// Takes part in the election, and executes while elected, until the state `is_done`.
     ///
     /// # Errors
-    /// When a permission is missing, or the cluster has been failing for minutes.
+    /// Fails if a permission is missing, or the cluster has been failing for minutes.
     pub async fn run(mut self, is_done: impl Fn(&State) -> bool) -> Result<State> {
         let state = self.store.state()?;
         if is_done(&state) {
@@ -126,10 +126,10 @@ impl<'a> Executor<'a> {
             let round = if self.standing.is_writer() { Some(self.round().await) } else { None };
             let has_sign =
                 std::mem::replace(&mut updated_ms, state.progress.updated_ms) != updated_ms;
-            let pause = match round {
-                Some(Ok(pause)) => {
+            let delay = match round {
+                Some(Ok(delay)) => {
                     alive_at = Instant::now();
-                    pause
+                    delay
                 }
                 Some(Err(error)) if is_final(&error) => return Err(error),
                 Some(Err(error)) => {
@@ -151,7 +151,7 @@ impl<'a> Executor<'a> {
                 );
                 bail!("{last_error}");
             }
-            sleep(pause).await;
+            sleep(delay).await;
         }
     }
 
@@ -323,7 +323,7 @@ impl<'a> Executor<'a> {
         self.progress.remember(past);
     }
 
-    /// Takes back a step's copies. Returns false if the step must continue, because the partition
+    /// Cancels a step's copies. Returns false if the step must continue, because the partition
     /// already depends on its new replicas.
     async fn cancel(&self, step: &Step, need: &Need, survey: &Survey) -> Result<bool> {
         self.check_lease()?;
@@ -449,7 +449,7 @@ impl<'a> Executor<'a> {
         Ok(())
     }
 
-    /// Stores the progress if it has changed, and from time to time as a sign of life.
+    /// Stores the progress if it has changed, and periodically to show that the executor is alive.
     async fn save(&mut self) -> Result<()> {
         self.progress.queued_count = self.queue.len();
         self.progress.queued_bytes = self.queue.iter().map(Step::total_bytes).sum();

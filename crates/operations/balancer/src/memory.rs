@@ -1,4 +1,4 @@
-//! The state that an executor keeps between its rounds, but does not store.
+//! The state that an executor keeps in memory between its rounds, and does not store in the topic.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -38,7 +38,7 @@ pub(super) struct Memory {
     /// The id of the automatic order whose steps have been queued.
     pub(super) queued_automatic: Option<String>,
     pub(super) handovers: Handovers,
-    /// The time at which each order last had to wait for something else.
+    /// The time at which each order last had to wait for a reassignment or a lagging replica.
     pub(super) waiting: BTreeMap<OrderKey, Instant>,
     pub(super) rate: ThrottleRate,
     pub(super) throttled: Option<Wanted>,

@@ -1,4 +1,4 @@
-//! The orders that operators give to the balancer, and the plan for each order. Pure.
+//! Defines the orders that operators give to the balancer, and plans each order without any I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -148,11 +148,9 @@ impl Survey {
     pub fn preferring(&self, broker: i32) -> BTreeMap<String, Vec<i32>> {
         let mut led = BTreeMap::<_, Vec<_>>::new();
         for topic in &self.cluster.topics {
-            for partition in topic
-                .partitions
-                .iter()
-                .filter(|it| it.replicas.first().is_some_and(|it| it.broker == broker))
-            {
+            for partition in topic.partitions.iter().filter(|partition| {
+                partition.replicas.first().is_some_and(|it| it.broker == broker)
+            }) {
                 led.entry(topic.name.to_string()).or_default().push(partition.index);
             }
         }
@@ -231,7 +229,7 @@ impl Survey {
         Plan { moves, shortfalls: Vec::new(), before: usage.clone(), after: usage }
     }
 
-    /// Returns true if an order that has no moves now will have more without anyone's help.
+    /// Returns true if an order has no moves now, but will get more moves without any intervention.
     pub(super) fn must_wait(&self, key: OrderKey, order: &Order) -> bool {
         let OrderKey::Broker(id) = key else { return false };
         match &order.task {

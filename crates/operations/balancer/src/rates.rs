@@ -34,7 +34,7 @@ impl Survey {
     /// Collects all topics twice, `window` apart, and returns the second state with write rates.
     ///
     /// # Errors
-    /// As [`Self::of_all`].
+    /// Fails in the same cases as [`Self::of_all`].
     pub async fn with_rates(cluster: &Administration, window: Duration) -> Result<Self> {
         let first = Self::of_all(cluster).await?;
         if window.is_zero() {

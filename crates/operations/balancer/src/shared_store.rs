@@ -38,7 +38,7 @@ impl SharedStore {
     /// Returns the current state, which is empty if the topic does not exist.
     ///
     /// # Errors
-    /// When the topic cannot be read.
+    /// Fails if the topic cannot be read.
     pub async fn state(&self) -> Result<State> {
         let Some(store) = self.open(self.topic_id().await?).await? else {
             return Ok(State::default());
@@ -50,7 +50,7 @@ impl SharedStore {
     /// Returns the store, and first creates the topic if it does not exist.
     ///
     /// # Errors
-    /// When the topic cannot be created or read.
+    /// Fails if the topic cannot be created or read.
     pub async fn created(&self) -> Result<Arc<Store>> {
         if let Some(store) = self.opened() {
             return Ok(store);

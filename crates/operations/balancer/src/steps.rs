@@ -1,4 +1,4 @@
-//! Decides when a planned move may start, and what a started move needs next. Pure.
+//! Decides when a planned move may start, and what a started move needs next, without any I/O.
 //!
 //! Invariant: each decision uses the current state of the cluster, not the state that was planned
 //! for. A topic that was deleted and created again is recognized by its id.
@@ -66,12 +66,12 @@ pub(super) enum Need {
     Election,
     Nothing,
     /// The partition is not as the step expects. A broker's metadata may lag behind the controller,
-    /// so the step is given up only if that lasts.
+    /// so the step is given up only if the mismatch lasts.
     Doubt(&'static str),
 }
 
 impl Need {
-    /// Returns the reason to give up a step that has no copy to take back. `refusal` is the
+    /// Returns the reason to give up a step that has no copy to cancel. `refusal` is the
     /// controller's error for the step's request, and `is_ordered` is true while its order exists.
     pub(super) fn failure<'a>(
         &self,
@@ -296,7 +296,7 @@ impl Step {
     }
 }
 
-/// All copies share the rates of the brokers, so returns the lowest limits of their orders.
+/// Returns the lowest limits among the orders of these steps, because all copies share the rates.
 pub(super) fn lowest_limits<'a>(steps: impl Iterator<Item = &'a Step>, orders: &Orders) -> Limits {
     let copies = steps.filter(|step| !step.directories.is_empty());
     let ordered = copies.filter_map(|step| orders.values().find(|order| order.id == step.order));

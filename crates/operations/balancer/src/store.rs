@@ -256,7 +256,7 @@ impl Store {
     /// Returns the state that has been read so far.
     ///
     /// # Errors
-    /// When the topic has a record that this release cannot read.
+    /// Fails if the topic has a record that this release cannot read.
     pub fn state(&self) -> Result<State> {
         let state = lock(&self.state).clone();
         if let Some(offset) = state.unreadable_at {
@@ -272,13 +272,13 @@ impl Store {
     /// Stores or withdraws an order.
     ///
     /// # Errors
-    /// When the topic cannot be written.
+    /// Fails if the topic cannot be written.
     pub async fn set_order(&self, key: OrderKey, order: Option<&Order>) -> Result<()> {
         self.write(record(&Key::Order(key), order)).await
     }
 
     /// # Errors
-    /// When the topic cannot be written.
+    /// Fails if the topic cannot be written.
     pub async fn set_paused(&self, is_paused: bool) -> Result<()> {
         self.write(record(&Key::Pause, Some(is_paused))).await
     }

@@ -70,7 +70,7 @@ impl Survey {
     /// Collects all topics.
     ///
     /// # Errors
-    /// When no broker or no controller responds.
+    /// Fails if no broker or no controller responds.
     pub async fn of_all(cluster: &Administration) -> Result<Self> {
         Self::collect(cluster, None).await
     }
@@ -78,7 +78,7 @@ impl Survey {
     /// Refuses a survey that lacks facts which a safe plan needs.
     ///
     /// # Errors
-    /// When a broker has refused to describe its log directories.
+    /// Fails if a broker has refused to describe its log directories.
     pub fn require_complete(&self) -> Result<()> {
         let refusing = id_list("broker", &Vec::from_iter(self.refusing.iter().copied()));
         ensure!(
@@ -179,7 +179,7 @@ impl Survey {
             partitions: topic.partitions.iter().map(|partition| partition.index).collect(),
         });
         let request = &DescribeLogDirsRequest { topics: is_partial.then(|| topics.collect()) };
-        let ask = async |(&id, address): (&i32, &Address)| {
+        let query = async |(&id, address): (&i32, &Address)| {
             // The small request detects a silent broker sooner than the large request would.
             if !probe.responds(address).await {
                 return None;
@@ -190,7 +190,7 @@ impl Survey {
             Some((id, directories, described.ok()))
         };
         for (id, directories, described) in
-            join_all(running.iter().map(ask)).await.into_iter().flatten()
+            join_all(running.iter().map(query)).await.into_iter().flatten()
         {
             if described.as_ref().is_some_and(|it| it.has_balancer) {
                 self.with_balancer.insert(id);

@@ -148,8 +148,8 @@ impl Throttles {
                 }
                 entries => entries?.into_iter(),
             };
-            let dynamic = entries.filter(|it| {
-                matches!(it.source, ConfigSource::DynamicBroker | ConfigSource::DynamicTopic)
+            let dynamic = entries.filter(|entry| {
+                matches!(entry.source, ConfigSource::DynamicBroker | ConfigSource::DynamicTopic)
             });
             current.insert(
                 resource,

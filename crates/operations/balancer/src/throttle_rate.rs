@@ -1,4 +1,4 @@
-//! Adapts the rate of the copies to the cluster's condition. Pure.
+//! Adapts the rate of the copies to the cluster's condition. This module does no I/O.
 
 use std::time::Duration;
 
@@ -12,9 +12,9 @@ const SLOW_WRITE_FACTOR: u32 = 5;
 /// The observations of the executor since the last adaptation.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Condition {
-    /// The bytes that the same copies lack now are fewer than before.
+    /// True if the running copies lack fewer bytes than at the last adaptation.
     pub(super) is_gaining: bool,
-    /// More replicas that do not move are out of sync than before, or a leader reports a slow one.
+    /// True if more of the unmoved replicas lag than before, or a leader reports a slow follower.
     pub(super) has_laggards: bool,
     /// The time of the executor's own last write with `acks=all`. A slow replica can stay in the
     /// ISR and delay the producers instead, which only this time shows.
@@ -43,8 +43,8 @@ impl ThrottleRate {
         self.bytes_per_second
     }
 
-    /// Halves the rate if clients suffer, and otherwise raises it. A copy that does not gain on the
-    /// producers would never end, so its rate rises in any case.
+    /// Halves the rate if clients are slowed down, and otherwise raises the rate. A copy that does
+    /// not gain on the producers would never end, so its rate rises in any case.
     pub(super) fn adapt(&mut self, condition: Condition) {
         self.fastest_write = self.fastest_write.min(condition.write_time);
         let is_slow =

@@ -68,7 +68,7 @@ const SAMPLE_SECONDS: u64 = 10;
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, the cluster refuses, or the moves leave a rule unmet.
+/// Fails if the arguments are wrong, the cluster refuses, or the moves leave a rule unmet.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,

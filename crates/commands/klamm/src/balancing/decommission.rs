@@ -79,7 +79,8 @@ struct Decommission<'a> {
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, the cluster cannot do without the broker, or the cluster refuses.
+/// Fails if the arguments are wrong, the cluster needs the broker, or the cluster rejects a
+/// request.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
@@ -150,7 +151,7 @@ impl Decommission<'_> {
             out.heading("Waiting until the broker has stopped")?;
             out.flush()?;
             self.wait_for_stop(&store, &order, out).await?;
-            // A controller with controller.quorum.auto.join.enable has become a voter again.
+            // A controller with `controller.quorum.auto.join.enable` may have become a voter again.
             self.remove_vote(out).await?;
         }
         self.unregister(&store).await?;
@@ -242,7 +243,7 @@ impl Decommission<'_> {
         Ok(Order { id: open.map_or(order.id, |it| it.id.clone()), ..order })
     }
 
-    /// Moves the replicas that new topics have put on the broker, and returns the state without
+    /// Moves any replicas that new topics have put on the broker, and returns a survey without
     /// them.
     async fn drain_again(
         &self,
@@ -293,7 +294,8 @@ impl Decommission<'_> {
         Ok(())
     }
 
-    /// A broker may still list the log of a topic that has just been deleted, so ask twice.
+    /// Fails if the broker has replicas of topics that this client may not describe. A broker may
+    /// still list the log of a topic that has just been deleted, so the check runs twice.
     async fn require_all_topics(&self, survey: &Survey) -> Result<()> {
         if survey.with_hidden_replicas.contains(&self.id) {
             sleep(POLL_INTERVAL).await;

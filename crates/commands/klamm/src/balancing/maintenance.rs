@@ -30,7 +30,7 @@ const END: OptionSpec =
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, the cluster refuses, or the broker has to keep a leader.
+/// Fails if the arguments are wrong, a request fails, or the broker has to keep a leader.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,

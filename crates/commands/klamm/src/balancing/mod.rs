@@ -50,12 +50,12 @@ const MAX_DISK_USE: OptionSpec = OptionSpec::optional(
     "The share of a disk that no move may exceed. Default: 80.",
 );
 
-/// The time between two lines of progress. A terminal redraws one line more often.
+/// The time between two progress lines. On a terminal, a single line is redrawn more often.
 const REPORT_INTERVAL: Duration = Duration::from_secs(10);
 const REDRAW_INTERVAL: Duration = Duration::from_millis(500);
 const LOOKUP_BACKOFF: Duration = Duration::from_millis(100);
 
-/// The arguments of a command, with the means to refuse them.
+/// The arguments of a command, and the context for a usage error.
 struct Arguments<'a> {
     tool: &'static Subcommand,
     program: &'a str,
@@ -162,7 +162,7 @@ impl Session {
         found.with_context(|| format!("find the coordinator of the group {GROUP}"))
     }
 
-    /// Runs an executor until a stored order is complete. `seen` is the plan to begin with.
+    /// Runs an executor until a stored order is complete, starting with the plan in `seen`.
     async fn complete(
         &self,
         store: &Store,
@@ -178,7 +178,7 @@ impl Session {
         }
     }
 
-    /// Withdraws an order, and waits until its moves are taken back or complete.
+    /// Withdraws an order, and waits until its moves are canceled or complete.
     async fn withdraw(
         &self,
         store: &Store,
@@ -259,7 +259,7 @@ fn print_outcome(outcome: &Outcome, out: &mut dyn Output) -> Result<()> {
     Ok(())
 }
 
-/// Prints a sentence, which JSON has as the `message` of an object with this `type`.
+/// Prints a sentence. In JSON output, it is the `message` of an object whose `type` is `kind`.
 fn say(kind: &str, message: &str, out: &mut dyn Output) -> io::Result<()> {
     let object = Object::new().with("type", kind).with("message", message);
     out.rows([object], || format!("{message}\n"))?;

@@ -104,7 +104,7 @@ fn brokers(plan: &Plan, survey: &Survey) -> Table {
             change(|it| Some(it.leader_count as u64), |count| count.to_string()),
             change(|it| Some(it.size_bytes), bytes),
             change(
-                |it| it.disk_share.map(|share| (share * 100.0).round() as u64),
+                |usage| usage.disk_share.map(|share| (share * 100.0).round() as u64),
                 |it| format!("{it}%"),
             ),
             change(|it| it.written_bytes_per_second, bytes),

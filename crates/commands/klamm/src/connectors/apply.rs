@@ -62,7 +62,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Adds the current signals to a definition that has none.
+/// Validates a definition, and returns the change that it needs. A definition without signals first
+/// gets the connector's current signals.
 fn plan(session: &Session, connector: &mut ConnectorDefinition) -> Result<Change> {
     let current = optional(session.get(&connector_path(&connector.name, "/config")))?;
     if let Some(signals) = current.as_ref().and_then(|current| current[SIGNALS].as_str())
@@ -86,7 +87,8 @@ fn plan(session: &Session, connector: &mut ConnectorDefinition) -> Result<Change
     Ok(change)
 }
 
-/// A plugin may read keys that it does not declare, so only those near an unset key are reported.
+/// A plugin may read undeclared keys, so an unknown key is reported only if it resembles an unset
+/// key.
 fn warn_of_misspelt_keys(connector: &ConnectorDefinition, result: &Value) {
     let ConnectorDefinition { name, config, .. } = connector;
     let configs = result["configs"].as_array().into_iter().flatten();

@@ -58,8 +58,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Names the field that is not an object, which the response of a worker does not. The worker
-/// reports all other errors, including the line of invalid JSON.
+/// Names any field that must be an object but is not, because the worker's error would not name the
+/// field. The worker reports all other errors, including the line of invalid JSON.
 fn check_entries(text: &str) -> Result<()> {
     let file: Value = serde_json::from_str(text).unwrap_or_default();
     let entries = file["offsets"].as_array().into_iter().flatten().enumerate();

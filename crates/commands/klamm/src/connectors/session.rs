@@ -36,7 +36,7 @@ const NOT_FOUND: u8 = 3;
 const REBALANCE_TIMEOUT: Duration = Duration::from_secs(30);
 pub(super) const RETRY_BACKOFF: Duration = Duration::from_millis(250);
 
-/// The options of a command, followed by those that all commands have.
+/// The options of a command, followed by the options that all commands have.
 macro_rules! options {
     ($($own:expr),*) => {{
         use $crate::connectors::session::{JSON, URL, USER};
@@ -58,7 +58,7 @@ pub(super) struct Session {
 #[error("{0}")]
 pub(super) struct NotFound(String);
 
-/// Reads the arguments and runs `command`, unless they ask for help.
+/// Parses the arguments and runs `command`, unless the arguments request help.
 pub(super) fn run(
     control: &Control,
     call: &Call,
@@ -117,14 +117,14 @@ impl Session {
         self.send(Method::GET, path, "")
     }
 
-    /// The JSON of a successful response; null for an empty one.
+    /// Returns the JSON body of a successful response, or null if the body is empty.
     pub(super) fn send(&self, method: Method, path: &str, body: &str) -> Result<Value> {
         let text = self.send_for_text(method, path, body)?;
         serde_json::from_str(if text.is_empty() { "null" } else { &text })
             .with_context(|| format!("read the response of {}: it is not JSON", self.url))
     }
 
-    /// Retries while the workers rebalance.
+    /// Returns the body of a successful response. Retries while the workers rebalance.
     pub(super) fn send_for_text(&self, method: Method, path: &str, body: &str) -> Result<String> {
         let request = RestRequest::new(method, path, body.to_owned());
         let deadline = Instant::now() + REBALANCE_TIMEOUT;

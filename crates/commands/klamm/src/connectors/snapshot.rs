@@ -1,7 +1,7 @@
 //! `klamm connectors snapshot`: requests an incremental snapshot from the PostgreSQL source.
 //!
-//! The request is a signal in the connector's configuration. Its id exceeds all earlier ones, and
-//! the task stores the last id that it has executed in its offset.
+//! The request is a signal in the connector's configuration. Each signal has a higher id than all
+//! earlier signals, and the task stores the id of the last executed signal in its offset.
 
 use std::process::ExitCode;
 use std::time::UNIX_EPOCH;
@@ -45,7 +45,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let mut signals: Vec<Value> = listed.unwrap_or_default();
         let id_of = |signal: &Value| signal["id"].as_i64().unwrap_or(0);
         signals.retain(|signal| id_of(signal) > executed);
-        // The time exceeds an id that is executed but not yet in the stored offset.
+        // The task may have executed an id that is not in its offset yet. The current time is
+        // higher than such an id.
         let now_ms = UNIX_EPOCH.elapsed()?.as_millis().try_into()?;
         let id = signals.iter().map(id_of).fold(executed, i64::max).saturating_add(1).max(now_ms);
         signals.push(json!({"id": id, "type": kind, "data": {"data-collections": tables}}));
@@ -56,7 +57,8 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Debezium's own plugin has the same class, and would ignore the key.
+/// Checks that the plugin declares the key for signals. Debezium's own plugin has the same class
+/// name, and would ignore that key.
 fn takes_signals(session: &Session, config: &Value) -> Result<bool> {
     let class = path_segment(config["connector.class"].as_str().unwrap_or_default());
     let keys = session.get(&format!("/connector-plugins/{class}/config"))?;

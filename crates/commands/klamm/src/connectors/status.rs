@@ -79,7 +79,8 @@ pub fn status(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
                 .try_for_each(|status| objects.print_lines(format!("{status}\n").as_bytes()))?,
             None => print_jobs(&statuses, out)?,
         }
-        // An unassigned job has no trace. Kafka before 3.9 has no `/health`.
+        // An unassigned connector or task has no stack trace, so query the worker's health for the
+        // reason. Kafka before 3.9 has no `/health`.
         if statuses.iter().flat_map(jobs).any(|job| job["state"] == "UNASSIGNED")
             && let Err(problem) = optional(session.get("/health"))
         {

@@ -20,7 +20,7 @@ use security::tls::{Certificate, StoreFiles, Stores, Timestamp, TlsConfig};
 use super::host::Host;
 use crate::draft;
 
-/// A node's key with its certificate, in one file as Kafka needs them.
+/// The file with a node's key and certificate. Kafka needs both in one file.
 pub(crate) const KEY_STORE: &str = "node.pem";
 /// The certificate of the authority.
 pub(crate) const TRUST_STORE: &str = "ca.crt";
@@ -36,7 +36,7 @@ pub(crate) struct Authority {
 }
 
 impl Authority {
-    /// The validity of an authority, and the longest one of a node's certificate.
+    /// The validity period of an authority, which is also the maximum for a node's certificate.
     pub(crate) const DAYS: u16 = 3650;
 
     /// Creates an authority, and writes its files.
@@ -47,10 +47,8 @@ impl Authority {
         Ok(authority)
     }
 
-    /// Reads the files that [`Self::create`] wrote.
-    ///
-    /// # Errors
-    /// Also when they are of another authority, whose name is not known here.
+    /// Reads the files that [`Self::create`] wrote. Rejects an authority that Klamm has not
+    /// created, because this module could not derive the issuer name of that authority.
     pub(crate) fn open(directory: &Path) -> Result<Self> {
         let (key, certificate) = read_key(&[AUTHORITY_KEY, TRUST_STORE], directory)?;
         ensure!(
@@ -81,7 +79,7 @@ impl Authority {
         private_files::create(&folder.join(TRUST_STORE), &self.certificate_pem())
     }
 
-    /// Replaces the certificate of a node by one for the same key and names. Returns its expiry.
+    /// Issues a new certificate for a node's existing key and names. Returns the new expiry.
     pub(crate) fn renew_node(&self, folder: &Path, days: u16) -> Result<Timestamp> {
         let (key, old) = read_key(&[KEY_STORE], folder)?;
         ensure!(
@@ -106,7 +104,8 @@ impl Authority {
         Ok(Self { key, certificate: certificate.context("parse the new CA certificate")? })
     }
 
-    /// The content of a node's key store, and its expiry, which is not after the authority's.
+    /// Returns the content of a node's key store and its expiry, which is capped at the
+    /// authority's.
     fn key_store(
         &self,
         key: &KeyPair,
@@ -131,7 +130,7 @@ impl Authority {
     }
 }
 
-/// A function of the key alone, so that a later run signs under the same name.
+/// The parameters depend only on the key, so that a later run signs with the same issuer name.
 fn authority_params(key: &KeyPair) -> CertificateParams {
     let mut params = CertificateParams::default();
     params.distinguished_name.push(DnType::CommonName, authority_name(key));
@@ -140,14 +139,15 @@ fn authority_params(key: &KeyPair) -> CertificateParams {
     params
 }
 
-/// Differs from cluster to cluster, so that one trust store can hold several authorities.
+/// The name differs between clusters, so that one trust store can hold several authorities.
 fn authority_name(key: &KeyPair) -> String {
     let identifier = CertificateParams::default().key_identifier(key);
     let digits = hex::encode(&identifier[..6]);
     format!("Klamm CA {digits}")
 }
 
-/// Also sets a random serial number. The validity begins a day ago, for clocks that are behind.
+/// Sets the validity period and a random serial number. The period starts a day ago, so that
+/// machines whose clocks are behind accept the certificate.
 fn set_validity(params: &mut CertificateParams, now: Timestamp, expiry: Timestamp) -> Result<()> {
     let date =
         |seconds: i64| date_time_ymd(1970, 1, 1) + Duration::from_secs(seconds.unsigned_abs());

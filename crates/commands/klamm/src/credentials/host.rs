@@ -1,6 +1,6 @@
 //! The host name or IP address of a node.
 //!
-//! Invariant: it has no character that means anything in a properties file or to a shell.
+//! Invariant: a host contains no character that is special in a properties file or in a shell.
 
 use std::fmt;
 use std::net::IpAddr;
@@ -13,7 +13,7 @@ const LABEL_BYTES_MAX: usize = 63;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Host {
-    /// In lower case.
+    /// A host name in lowercase.
     Name(String),
     Address(IpAddr),
 }
@@ -52,7 +52,7 @@ impl FromStr for Host {
     }
 }
 
-/// An IPv6 address has no brackets.
+/// Prints an IPv6 address without brackets.
 impl fmt::Display for Host {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

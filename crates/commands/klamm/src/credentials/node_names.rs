@@ -1,7 +1,8 @@
-//! The names in the certificates of nodes, and the way in which each gets its permissions.
+//! Chooses the name in each node's certificate, and the way in which the node gets its permissions.
 //!
-//! Invariant: a broker that is added later needs no change to the others. It gets ACLs instead of
-//! a place in `super.users`. Controllers are super users, because they load the ACLs.
+//! Invariant: adding a broker requires no change to the other nodes, because the new broker gets
+//! ACLs instead of an entry in `super.users`. Controllers are super users, because they load the
+//! ACLs.
 
 use std::collections::BTreeSet;
 
@@ -19,7 +20,7 @@ pub(crate) enum NodeNames {
 }
 
 impl NodeNames {
-    /// The names of the cluster that has these super users.
+    /// Infers the naming scheme of a cluster from its super users.
     pub(crate) fn of(super_users: &BTreeSet<Principal>) -> Self {
         let prefix = format!("CN={SHARED_NAME}-");
         let ids = super_users.iter().filter_map(|it| it.name().strip_prefix(&prefix)?.parse().ok());
@@ -48,7 +49,7 @@ impl NodeNames {
         matches!(self, Self::Own { super_user_ids } if !super_user_ids.contains(&id))
     }
 
-    /// The ACLs of a broker that is no super user.
+    /// The ACLs for a broker that is not a super user.
     pub(crate) fn acls(&self, id: i32) -> [AclBinding; 2] {
         let resources = [(ResourceType::Cluster, "kafka-cluster"), (ResourceType::Topic, "*")];
         resources.map(|(resource_type, name)| AclBinding {

@@ -6,11 +6,12 @@ use super::authority::{KEY_STORE, TRUST_STORE};
 use super::node_names::NodeNames;
 use super::users::{ADMIN, MECHANISM};
 
-/// TLS and SCRAM.
+/// The listener for clients, which uses TLS and SCRAM.
 pub(crate) const CLIENT_LISTENER: &str = "SASL_SSL";
-/// Mutual TLS between brokers.
+/// The listener for other brokers, which uses mutual TLS.
 pub(crate) const INTERNAL_LISTENER: &str = "INTERNAL";
-/// Mutual TLS with controllers, which cannot use SCRAM with each other.
+/// The controller listener. It uses mutual TLS, because controllers cannot use SCRAM with each
+/// other.
 pub(crate) const CONTROLLER_LISTENER: &str = "CONTROLLER";
 
 /// The lines for a node that has its stores in `folder`.

@@ -11,7 +11,7 @@ use security::{ConfigMap, Secret};
 use target::profiles::{self, Profile};
 use terminal::words::quote;
 
-/// The super user.
+/// The name of the super user.
 pub(super) const ADMIN: &str = "admin";
 pub(super) const MECHANISM: ScramMechanism = ScramMechanism::Sha512;
 const NAME_BYTES_MAX: usize = 128;
@@ -21,10 +21,7 @@ const NAME_BYTES_MAX: usize = 128;
 pub(crate) struct User(String);
 
 impl User {
-    /// A user other than the admin.
-    ///
-    /// # Errors
-    /// When the name has other characters than are safe.
+    /// Returns the user with this name. Fails for the admin, and for a name with unsafe characters.
     pub(crate) fn named(name: &str) -> Result<Self> {
         ensure!(
             name.len() <= NAME_BYTES_MAX
@@ -104,7 +101,7 @@ impl User {
         )
     }
 
-    /// Whether a password was generated. Either of its files may have been moved away since.
+    /// Returns whether the user has a password. Either of its two files may have been moved away.
     pub(crate) fn exists(&self, directory: &Path) -> bool {
         self.client_file(directory).exists() || self.credential_file(directory).exists()
     }
@@ -113,7 +110,8 @@ impl User {
         directory.join(format!("{}.credential", self.0))
     }
 
-    /// Returns the new password. The certificate `trusted` is inline, so the file can be moved.
+    /// Writes the client file, and returns the new password. The file embeds the `trusted`
+    /// certificate, so that the file can be moved.
     fn create_client_file(&self, directory: &Path, trusted: &str) -> Result<Secret> {
         let password: Secret = Secret::new(Random::from_system()?.uuid().to_string());
         let (name, trusted) = (&self.0, trusted.trim_end().replace('\n', "\\n\\\n    "));

@@ -1,7 +1,8 @@
-//! `klamm cluster health`: the problems of a cluster, each with the next step, and then its brokers
-//! and controllers. Apache Kafka has no such tool, but its brokers serve all the requests.
+//! `klamm cluster health`: prints the problems of a cluster, each with the next step, and then the
+//! brokers and controllers. Apache Kafka has no such tool, but its brokers serve all the requests.
 //!
-//! `inspection` collects a snapshot and its findings, and `report` prints both.
+//! The crate `inspection` collects a snapshot and its findings, and the module `report` prints
+//! both.
 
 mod report;
 mod worker;
@@ -65,14 +66,15 @@ struct Check {
     target: Target,
     timeout: Duration,
     transaction_timeout_ms: i64,
-    /// Kept between checks: it knows the other brokers when the bootstrap servers go down.
+    /// The clients are kept between checks, because they know other brokers if the bootstrap
+    /// servers go down.
     clients: Option<(Probe, Admin)>,
 }
 
 /// Runs the tool.
 ///
 /// # Errors
-/// When the arguments are wrong, or the output cannot be written.
+/// Fails if the arguments are wrong, or the output cannot be written.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let values = match TOOL.parse(&call.program, &call.arguments)? {
         Parsed::Run { values, .. } => values,
@@ -152,7 +154,7 @@ impl Check {
     ) -> Result<ExitCode> {
         let (snapshot, findings) = match checked {
             Ok(checked) => checked,
-            // Invalid properties and addresses end a watch too.
+            // An invalid property or address is fatal, even with `--watch`.
             Err(error) if error.downcast_ref().is_some_and(is_invalid_property) => {
                 return Err(error);
             }

@@ -1,4 +1,4 @@
-//! A snapshot and its findings, as one screen of text or as one JSON object.
+//! Prints a snapshot and its findings as one screen of text, or as one JSON object.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -27,10 +27,7 @@ struct Load {
     out_of_sync: usize,
 }
 
-/// Prints the report. `findings` are ordered by severity.
-///
-/// # Errors
-/// When it cannot be written.
+/// Prints the report. `findings` must be sorted by severity.
 pub(super) fn print(
     snapshot: &Snapshot,
     findings: &[Finding],
@@ -79,7 +76,8 @@ const fn style_of(severity: Severity) -> Style {
     }
 }
 
-/// Each finding without a cause, with its consequences and the highest severity among them all.
+/// Returns each finding that no other finding has caused, together with its consequences and the
+/// highest severity in that group.
 fn incidents(findings: &[Finding]) -> Vec<(Severity, &Finding, Vec<&Finding>)> {
     let causes = findings.iter().enumerate().filter(|(_, it)| cause_of(it, findings).is_none());
     let incidents = causes.map(|(index, cause)| {
@@ -93,8 +91,8 @@ fn incidents(findings: &[Finding]) -> Vec<(Severity, &Finding, Vec<&Finding>)> {
     incidents
 }
 
-/// The text of a finding, after a prefix of `indent` columns. Its command stays on one line, to be
-/// copied.
+/// Formats a finding that follows a prefix of `indent` columns. The finding's command is not
+/// wrapped, so that the user can copy it.
 fn paragraph(finding: &Finding, indent: usize) -> String {
     let message = wrap(&finding.message, indent);
     let next_step = wrap(&format!("Next: {}", finding.next_step), indent);
@@ -226,7 +224,8 @@ fn broker_table(snapshot: &Snapshot) -> Table {
     Table { layout: Layout::HEADED, columns, rows: rows.collect() }
 }
 
-/// All directories in JSON; in the text, the free space of the fullest, unless one is offline.
+/// The JSON lists all directories. The text shows the least free space, or that a directory is
+/// offline.
 fn log_dirs_cell(directories: &[LogDir]) -> Cell {
     let objects = directories.iter().map(|directory| {
         json!({

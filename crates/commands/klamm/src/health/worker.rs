@@ -1,7 +1,7 @@
-//! The Connect worker on this machine, as a part of the report.
+//! Adds the state of the cluster's Connect worker to the health report.
 //!
-//! Invariant: it has no effect on the findings and the status, with which scripts decide whether a
-//! broker may restart.
+//! Invariant: the worker affects neither the findings nor the status, because scripts use those to
+//! decide whether a broker may restart.
 
 use std::time::Duration;
 

@@ -40,12 +40,12 @@ pub fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&DELETE, call, out, |session, out| {
         let (subject, is_permanent) =
             (session.operand(0, "SUBJECT")?, session.values.has(PERMANENT.long));
-        // `latest` would name another version in the second request.
+        // Resolve `latest` once, because it would name another version in the second request.
         let version = session.operands.get(1).map(|version| session.version(subject, version));
         let suffix = version.transpose()?.map(|it| format!("/versions/{}", it["version"]));
         let path = subject_path(subject, &suffix.unwrap_or_default());
         let mut deleted = session.send(Method::DELETE, &path, &Value::Null);
-        // The registry deletes permanently only after a soft deletion, which may be long ago.
+        // A permanent deletion requires a soft deletion, which may have happened long ago.
         if is_permanent {
             optional(deleted)?;
             deleted = session.send(Method::DELETE, &format!("{path}?permanent=true"), &Value::Null);
@@ -72,7 +72,7 @@ pub fn compatibility(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             (!is_default).then(|| session.operand(0, "SUBJECT or --default")).transpose()?;
         let path =
             subject.map_or("/config".to_owned(), |it| format!("/config/{}", path_segment(it)));
-        // A level may precede the first version, so an unknown subject is only worth a warning.
+        // A level may be set before the first version, so an unknown subject is only a warning.
         if let Some(subject) = subject
             && optional(session.get(&subject_path(subject, "/versions")))?.is_none()
         {

@@ -31,7 +31,7 @@ const REFERENCE: OptionSpec = OptionSpec::optional(
 const NORMALIZE: OptionSpec =
     OptionSpec::flag("normalize", "Sort everything whose order has no meaning.");
 
-/// Bounds the requests for a registry whose references are cyclic.
+/// Limits the number of requests, in case the references in a registry form a cycle.
 const DEPENDENCY_COUNT_MAX: usize = 1_000;
 
 pub const REGISTER: Control = Control {
@@ -136,7 +136,7 @@ fn comparable_text(session: &Session, subject: &str, latest: &Value, name: &str)
     Ok(indented(format_of(&schema), parsed.as_ref().map_or(text(&schema["schema"]), Schema::text)))
 }
 
-/// The body of a request.
+/// Reads the schema file and its references into the body of a request.
 fn read_schema(session: &Session) -> Result<Value> {
     let file = session.operand(1, "FILE")?;
     let extension = Path::new(file).extension().and_then(|it| it.to_str()).unwrap_or_default();
@@ -161,8 +161,9 @@ fn read_schema(session: &Session) -> Result<Value> {
     )
 }
 
-/// None if the registry accepts the schema. The reasons are found here, because other registries
-/// name no remedy; if none is found, they are the registry's.
+/// Returns the reasons why the registry would reject the schema, or `None` if it would accept it.
+/// Other registries suggest no remedy, so this function computes the reasons itself. If it finds
+/// none, it returns the registry's messages.
 fn reasons(session: &Session, subject: &str, schema: &Value) -> Result<Option<Vec<String>>> {
     let query = format!("?normalize={}&verbose=true", session.values.has(NORMALIZE.long));
     if optional(session.send(Method::POST, &subject_path(subject, &query), schema))?.is_some() {
@@ -207,7 +208,7 @@ fn parse(session: &Session, schema: &Value) -> Result<Schema> {
     Ok(Schema::parse_stored(format_of(schema), text(&schema["schema"]), &dependencies)?)
 }
 
-/// Adds the names and the texts of all that a schema refers to, each after its own dependencies.
+/// Adds the name and text of each schema that `schema` refers to, after that schema's dependencies.
 fn collect_dependencies(
     session: &Session,
     schema: &Value,

@@ -28,7 +28,7 @@ pub(super) const USER: OptionSpec = OptionSpec::optional(
      users of this machine cannot see.",
 );
 
-/// The options of a command, followed by those that all commands have.
+/// The options of a command, followed by the options that all commands have.
 macro_rules! options {
     ($($own:expr),*) => {{
         use target::https::{CA_FILE, TLS_CONFIG};
@@ -54,7 +54,7 @@ pub(super) struct Refusal {
     message: String,
 }
 
-/// Reads the arguments and runs `command`, unless they ask for help.
+/// Parses the arguments and runs `command`, unless the arguments request help.
 pub(super) fn run(
     control: &Control,
     call: &Call,
@@ -122,7 +122,7 @@ impl Session {
         self.send(Method::GET, path, &Value::Null)
     }
 
-    /// The end of a message about an unknown subject. A topic's name is often typed in its place.
+    /// Returns a hint for an unknown subject. Users often type the topic's name instead.
     pub(super) fn similar_subject(&self, subject: &str) -> Option<String> {
         let subjects = self.get("/subjects").ok()?;
         let names = || elements(&subjects).iter().map(text);
@@ -134,7 +134,7 @@ impl Session {
         self.url.rsplit('@').next().unwrap_or_default()
     }
 
-    /// A version, also a soft-deleted one unless it is `latest`.
+    /// Fetches a version. A number may name a soft-deleted version, but `latest` never does.
     pub(super) fn version(&self, subject: &str, version: &str) -> Result<Value> {
         let suffix = format!("/versions/{}?deleted={}", path_segment(version), version != "latest");
         self.get(&subject_path(subject, &suffix))

@@ -1,9 +1,10 @@
-//! `klamm schemas export` and `import`: a registry's content as lines of JSON, with its ids.
+//! `klamm schemas export` and `import`: copy a registry's content, including its ids, as JSON
+//! lines.
 //!
 //! Invariants:
 //! - An import replaces no schema, and can be repeated after a failure.
-//! - An export has every version that the routes of a subject list.
-//! - An export ends with a line that counts the others, so a truncated one is refused.
+//! - An export has every version that the routes under `/subjects` list.
+//! - The last line of an export counts the other lines, so that an import refuses a truncated file.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::process::ExitCode;
@@ -116,7 +117,7 @@ pub fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         })?;
         of_kind("highestId")
             .try_for_each(|line| reserve_id(session, text(&line["subject"]), &line["id"]))?;
-        // The modes come last, since they may forbid changes.
+        // The modes are imported last, because a mode may forbid changes.
         of_kind("config")
             .chain(of_kind("mode"))
             .try_for_each(|line| import_setting(session, line))?;
@@ -129,8 +130,9 @@ pub fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// The lines of all versions. Karapace inverts `deleted` in `/schemas`, so take both lists, and let
-/// the routes of each subject decide what is missing and what is soft-deleted.
+/// Returns the export line of each version. Karapace inverts `deleted` in `/schemas`, so this
+/// function merges both lists. The routes of each subject then show which versions are missing and
+/// which are soft-deleted.
 fn all_versions(session: &Session) -> Result<Versions> {
     let (mut versions, live) = (list_versions(session, true)?, list_versions(session, false)?);
     let mut live_places = BTreeSet::from_iter(live.keys().cloned());
@@ -180,7 +182,8 @@ fn drop_inherited_modes(lines: &mut Vec<Value>, versions: &Versions) {
     }
 }
 
-/// By subject and number. Unlike the routes of a subject, `/schemas` follows no alias.
+/// Lists versions by subject and number. Unlike the routes of a subject, `/schemas` ignores
+/// aliases.
 fn list_versions(session: &Session, includes_deleted: bool) -> Result<Versions> {
     let mut versions = Versions::new();
     loop {
@@ -196,7 +199,8 @@ fn list_versions(session: &Session, includes_deleted: bool) -> Result<Versions> 
     }
 }
 
-/// By the `:.NAME:` of each context. Another registry reveals it only beside an existing schema.
+/// Returns the highest schema id of each context, keyed by `:.NAME:`. Registries other than Klamm's
+/// report that id only in the response for an existing schema.
 fn highest_ids(
     session: &Session,
     own_ids: Option<&Value>,
@@ -207,11 +211,11 @@ fn highest_ids(
         return Ok(ids.iter().map(|(context, id)| (scope(context), id.clone())).collect_map());
     }
     let known = versions.iter().map(|(place, it)| (context_of(&place.0), &it["id"])).collect_map();
-    let ask = |(context, id): (&str, &Value)| {
+    let query_highest = |(context, id): (&str, &Value)| {
         let path = format!("/schemas/ids/{id}?fetchMaxId=true&subject={}", path_segment(context));
         Ok((context.to_owned(), session.get(&path)?["maxId"].clone()))
     };
-    known.into_iter().map(ask).collect()
+    known.into_iter().map(query_highest).collect()
 }
 
 fn read_export(text: &str) -> Result<Vec<Value>> {
@@ -223,7 +227,8 @@ fn read_export(text: &str) -> Result<Vec<Value>> {
     Ok(lines)
 }
 
-/// Each version comes after those that it refers to, and after the earlier ones of its subject.
+/// Sorts each version after the versions that it refers to, and after its subject's earlier
+/// versions.
 fn in_order_of_references(mut versions: Vec<&Value>) -> Vec<&Value> {
     let place = |subject: &str, of: &Value| (subject.to_owned(), of["version"].as_i64());
     let mut pending = versions.iter().map(|it| place(text(&it["subject"]), it)).collect_set();
@@ -250,14 +255,15 @@ fn in_order_of_references(mut versions: Vec<&Value>) -> Vec<&Value> {
             waits
         });
         if ordered.len() == count {
-            // The registry reports what is wrong with the rest.
+            // The remaining versions cannot be sorted. The registry will report their errors.
             return [ordered, versions].concat();
         }
     }
 }
 
-/// Restores the subjects' modes afterwards, also after a failure. An interruption would lose them,
-/// so a read-only subject is refused unless its mode is `replaced` anyway.
+/// Runs `work` with the subjects in import mode, and then restores their modes, even after a
+/// failure. An interruption would lose the modes, so a read-only subject is refused unless the
+/// import replaces its mode anyway (`replaced`).
 fn in_import_mode(
     session: &Session,
     subjects: &BTreeSet<&str>,
@@ -267,7 +273,7 @@ fn in_import_mode(
     let mut earlier = Vec::new();
     let mut result = subjects.iter().try_for_each(|subject| {
         let path = scope_path("mode", subject);
-        // An interrupted import has left that mode behind.
+        // An existing import mode is left over from an interrupted import, so it is not restored.
         let mode = optional(session.get(&path))?.filter(|mode| mode["mode"] != "IMPORT");
         ensure!(
             replaced.contains(subject) || mode.as_ref().is_none_or(|it| it["mode"] == "READWRITE"),
@@ -288,7 +294,7 @@ fn in_import_mode(
     result
 }
 
-/// Makes sure that the registry allocates only higher ids: old records may still have this one.
+/// Makes the registry allocate only ids above `id`, because old records may still carry that id.
 fn reserve_id(session: &Session, context: &str, id: &Value) -> Result<()> {
     let path = format!("/schemas/ids/{id}?subject={}", path_segment(context));
     if id.is_null() || optional(session.get(&path))?.is_some() {
@@ -302,8 +308,8 @@ fn reserve_id(session: &Session, context: &str, id: &Value) -> Result<()> {
             &subject_path(&subject, "/versions"),
             &json!({"id": id, "version": 1, "schema": schema}),
         )?;
-        ["", "?permanent=true"].into_iter().try_for_each(|it| {
-            session.send(Method::DELETE, &subject_path(&subject, it), &Value::Null).map(drop)
+        ["", "?permanent=true"].into_iter().try_for_each(|query| {
+            session.send(Method::DELETE, &subject_path(&subject, query), &Value::Null).map(drop)
         })
     })
 }

@@ -1,5 +1,5 @@
-//! The layout of a cluster of real machines. The file `setup.conf` records it, so that a later run
-//! can add nodes even if the folders of the others were deleted after their installation.
+//! The layout of a cluster of real machines. The file `setup.conf` records the layout, so that a
+//! later run can add nodes even if the folders of the installed nodes have been deleted.
 
 use std::path::Path;
 
@@ -24,14 +24,14 @@ pub(super) struct Layout {
     pub(super) install_dir: String,
     /// The directory on each machine that contains its node's log directory.
     pub(super) data_dir: String,
-    /// The client port of nodes that name none.
+    /// The client port of nodes that specify no port.
     pub(super) port: u16,
     /// The number of nodes that the cluster began with, which decides its replication factor.
     pub(super) first_node_count: u16,
-    /// The first nodes, without those that the operator has revoked. None if an earlier version has
-    /// given all nodes the same name.
+    /// The ids of the initial nodes, except for nodes that the operator has revoked. `None` if an
+    /// earlier release has given all nodes the same certificate name.
     pub(super) super_user_ids: Option<Vec<i32>>,
-    /// In the order of their addition.
+    /// The nodes, in the order in which they were added.
     pub(super) machines: Vec<Machine>,
 }
 
@@ -59,7 +59,6 @@ impl Layout {
         Ok(layout)
     }
 
-    /// The content of [`LAYOUT_FILE`].
     pub(super) fn text(&self) -> String {
         let Self { cluster_id, install_dir, data_dir, port, first_node_count, machines, .. } = self;
         let nodes = machines.iter().map(Machine::to_string).collect::<Vec<_>>().join(" ");
@@ -75,10 +74,8 @@ impl Layout {
         )
     }
 
-    /// Adds a node. Returns false if the layout has it already.
-    ///
-    /// # Errors
-    /// When another node has its id or one of its ports.
+    /// Adds a node, and returns false if the layout already has that node. Fails if another node
+    /// has the same id or one of the same ports.
     pub(super) fn add(&mut self, new: Machine) -> Result<bool> {
         if let Some(old) = self.machines.iter().find(|old| old.id == new.id) {
             let is_same = (&old.hosts, old.port) == (&new.hosts, new.port);
@@ -111,7 +108,6 @@ impl Layout {
         format!("{}/{}", self.data_dir, machine.folder_name())
     }
 
-    /// The `server.properties` of a node.
     pub(super) fn properties(&self, machine: &Machine) -> String {
         let mut listeners = vec![
             (CLIENT_LISTENER, machine.client_address()),
@@ -163,10 +159,8 @@ impl Layout {
     }
 }
 
-/// Checks a directory on the nodes' machines, and removes its final slash.
-///
-/// # Errors
-/// When it is relative, or would need escapes in a properties file or in a command.
+/// Validates a directory on the nodes' machines, and removes its final slash. Fails if the path is
+/// relative, or would need escaping in a properties file or a command.
 pub(super) fn directory(text: &str) -> Result<String> {
     let is_plain = |each: char| each.is_ascii_alphanumeric() || "/._-+@".contains(each);
     let path = text.trim_end_matches('/');

@@ -16,17 +16,15 @@ pub(super) const PORTS: RangeInclusive<u16> = 1..=u16::MAX - 2;
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) struct Machine {
     pub(super) id: i32,
-    /// The hosts in its certificate; at least one, and the first is advertised.
+    /// The hosts in the node's certificate. There is at least one, and the first is advertised.
     pub(super) hosts: Vec<Host>,
     /// The port for clients.
     pub(super) port: u16,
-    /// Its directory id, if it is one of the first controllers.
+    /// The node's directory id, if the node is one of the initial controllers.
     pub(super) voter_id: Option<Uuid>,
 }
 
 impl Machine {
-    /// # Errors
-    /// When the text is malformed.
     pub(super) fn parse(text: &str, default_port: u16) -> Result<Self> {
         let parse = || -> Result<Self> {
             let (id, hosts) = text.split_once('@').context("expected ID@HOST")?;

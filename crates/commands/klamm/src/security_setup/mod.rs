@@ -1,10 +1,9 @@
-//! `klamm security setup`: the files of a secured cluster of real machines.
+//! `klamm security setup`: writes the files for a secured cluster of real machines. The command
+//! does not copy the files or contact the cluster, but prints the commands that do.
 //!
-//! Beside the files of `credentials`, the directory has the layout of the cluster, and a node's
-//! folder has its `server.properties`. The directory of a secured test cluster has no layout, so
-//! only its users and certificates are managed here.
-//!
-//! Not the job of this module: copying the files, and anything that needs a running cluster.
+//! In addition to the files of `credentials`, the directory has the cluster's layout, and each
+//! node's folder has a `server.properties`. The directory of a secured test cluster has no layout,
+//! so this command manages only its users and certificates.
 
 mod layout;
 mod machine;
@@ -39,7 +38,7 @@ const ACTIVITY: &str = "writing the files of a cluster";
 /// Runs the command.
 ///
 /// # Errors
-/// When an option is malformed or contradicts the existing files, or the disk fails.
+/// Fails if an option is malformed or contradicts the existing files, or the disk fails.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, directory)) = CONTROL.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -92,7 +91,7 @@ fn create(directory: &Path, request: &Request<'_>) -> Result<(Vec<Step>, Option<
     Ok((steps, User::admin().save_profile(directory, &servers, id, Vec::new())))
 }
 
-/// Changes the files of an earlier run. If nothing is asked for, repeats the steps for all nodes.
+/// Changes the files of an earlier run. If no change is requested, repeats the steps for all nodes.
 fn extend(directory: &Path, request: &Request<'_>) -> Result<Vec<Step>> {
     let _lock = draft::lock(directory, ACTIVITY)?;
     let mut layout = read_layout(directory)?;
@@ -103,7 +102,8 @@ fn extend(directory: &Path, request: &Request<'_>) -> Result<Vec<Step>> {
             request.check_same(layout)?;
             let named = request.machines(layout.port)?;
             add_nodes(directory, layout, &named, request.days)?;
-            let is_named = |it: &&Machine| is_repetition || named.iter().any(|of| of.id == it.id);
+            let is_named =
+                |machine: &&Machine| is_repetition || named.iter().any(|it| it.id == machine.id);
             let machines: Vec<_> = layout.machines.iter().filter(is_named).collect();
             steps = Step::install(directory, layout, &machines);
             layout.servers()
@@ -123,7 +123,7 @@ fn extend(directory: &Path, request: &Request<'_>) -> Result<Vec<Step>> {
     }
     for user in &request.users {
         if !user.exists(directory) {
-            // The key of the authority may be kept offline.
+            // Only the certificate is read, because the authority's key may be kept offline.
             let path = directory.join(TRUST_STORE);
             let trusted = fs::read_to_string(&path);
             let trusted = trusted.with_context(|| format!("read {}", path.display()))?;
@@ -166,7 +166,7 @@ fn add_nodes(directory: &Path, layout: &mut Layout, named: &[Machine], days: u16
     })
 }
 
-/// Returns the new folder.
+/// Creates the folder of a node, and returns its path.
 fn create_node(
     directory: &Path,
     authority: &Authority,

@@ -1,4 +1,4 @@
-//! The options of `klamm security setup`, checked before anything is written.
+//! Validates the options of `klamm security setup` before anything is written.
 
 use std::collections::BTreeSet;
 
@@ -87,7 +87,6 @@ impl<'a> Request<'a> {
         self.values.all(NODE.long).map(|text| Machine::parse(text, default_port)).collect()
     }
 
-    /// The layout of a new cluster.
     pub(super) fn layout(&self) -> Result<Layout> {
         let (values, random) = (self.values, Random::from_system()?);
         let port = number(values, PORT.long, 9092, PORTS)?;
@@ -110,7 +109,7 @@ impl<'a> Request<'a> {
         Ok(layout)
     }
 
-    /// Checks that the options for a new cluster, if any are repeated, fit the existing one.
+    /// Checks that any options for a new cluster have the same values as in the existing cluster.
     pub(super) fn check_same(&self, layout: &Layout) -> Result<()> {
         let controllers = layout.machines.iter().filter(|it| it.voter_id.is_some()).count();
         for (option, existing) in [

@@ -14,15 +14,15 @@ use crate::credentials::{KEY_STORE, User};
 #[derive(Debug)]
 pub(super) struct Step {
     about: String,
-    /// The machine that the commands run on; none for this one.
+    /// The machine on which the commands must run, or `None` for this machine.
     host: Option<String>,
     commands: Vec<String>,
 }
 
 impl Step {
-    /// Copies the folders of these nodes, formats and starts the nodes, and checks the cluster.
+    /// Returns the steps that copy the folders, format and start the nodes, and check the cluster.
     pub(super) fn install(directory: &Path, layout: &Layout, machines: &[&Machine]) -> Vec<Self> {
-        // The folder of a controller that was written again lacks the file for formatting.
+        // A recreated controller folder has no credential file. Its node only needs the new key.
         let (rekeyed, machines): (Vec<&Machine>, Vec<_>) = machines.iter().partition(|machine| {
             let user_file = directory.join(machine.folder_name()).join(USER_FILE);
             machine.voter_id.is_some() && !user_file.exists()
@@ -62,7 +62,7 @@ impl Step {
         steps
     }
 
-    /// Installs a renewed certificate; `target` is none for a test cluster on this machine.
+    /// Returns the step that installs a renewed certificate. `target` is `None` for a test cluster.
     pub(super) fn renew(
         folder: &Path,
         expiry: Timestamp,
@@ -132,7 +132,7 @@ impl Step {
     }
 }
 
-/// `-p` keeps the permissions.
+/// Returns an `scp` command. Its option `-p` preserves the permissions of the files.
 fn copy(source: &Path, machine: &Machine, target: &str) -> String {
     let host = machine.host().to_string();
     let host = if host.contains(':') { format!("[{host}]") } else { host };

@@ -84,7 +84,7 @@ pub const CONTROL: Control = Control {
     operand: "TOPIC",
 };
 
-/// A poll returns no record for a transaction marker, so the end is checked at this interval too.
+/// A poll returns no record for a transaction marker, so the end is also checked at this interval.
 const END_CHECK_INTERVAL: Duration = Duration::from_millis(50);
 
 /// An offset in each partition.
@@ -97,7 +97,6 @@ enum Start {
     Last(usize),
 }
 
-/// Prints batches of records.
 struct Printing<'a> {
     printer: Printer,
     out: &'a mut dyn Output,
@@ -123,7 +122,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let closed = signals.unless_caught(records.close()).await;
         match (printed, closed) {
             (Err(signal), _) | (_, Err(signal)) => Ok(signal.exit_code().into()),
-            // A reader such as `head` has seen all that it wants.
+            // The reader of the pipe, such as `head`, has read all that it wants.
             (Ok(Err(error)), _)
                 if process::failure::is_io_error(&error, io::ErrorKind::BrokenPipe) =>
             {
@@ -217,7 +216,7 @@ async fn consume(
     Ok(())
 }
 
-/// The next records before `ends`, or none once each assigned partition has reached its end.
+/// Returns the next records before `ends`, or `None` once all assigned partitions are at their end.
 pub(super) async fn next_batch(
     records: &mut Records,
     ends: Option<&Offsets>,
@@ -227,8 +226,9 @@ pub(super) async fn next_batch(
     let (assigned, positions) = (consumer.assignment(), consumer.positions());
     // A partition that was added after the start has no records to print.
     let end_of = |partition: &TopicPartition| ends.get(partition).copied().unwrap_or(0);
-    let is_done =
-        |it: &&TopicPartition| positions.get(it).is_some_and(|at| at.offset >= end_of(it));
+    let is_done = |partition: &&TopicPartition| {
+        positions.get(partition).is_some_and(|at| at.offset >= end_of(partition))
+    };
     let done = Vec::from_iter(assigned.iter().filter(is_done));
     // A member of a group has no partitions until it has joined.
     if !done.is_empty() && done.len() == assigned.len() {
@@ -272,7 +272,7 @@ impl Start {
 }
 
 impl Printing<'_> {
-    /// On a failure, this returns the number of records that have been printed.
+    /// Prints a batch. An error includes the number of records that were already printed.
     fn print(&mut self, batch: &[ConsumerRecord]) -> Result<(), (usize, anyhow::Error)> {
         let (mut text, mut outcome) = (Vec::new(), Ok(()));
         for (index, record) in batch.iter().enumerate() {

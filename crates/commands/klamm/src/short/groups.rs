@@ -142,7 +142,7 @@ fn position(text: &str) -> Result<ResetTarget> {
     Ok(match (text, text.parse::<u64>()) {
         ("start", _) => ResetTarget::Earliest,
         ("end", _) => ResetTarget::Latest,
-        // A sign suggests a distance, which this option does not take.
+        // A leading `+` suggests a relative offset, which this option does not support.
         (_, Ok(offset)) if !text.starts_with('+') => ResetTarget::Offset(offset.try_into()?),
         _ => match moment_ms(text) {
             Some(moment) => ResetTarget::Timestamp(moment),
@@ -176,7 +176,7 @@ async fn require_stopped(admin: &Admin, listing: &GroupListing) -> Result<()> {
     Ok(())
 }
 
-/// The partitions of the named topics, or else those in which the group has an offset.
+/// Returns the partitions of `topics`, or else of the topics in which the group has offsets.
 async fn partitions(
     admin: &Admin,
     listing: &GroupListing,

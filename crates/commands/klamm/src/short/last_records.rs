@@ -21,7 +21,7 @@ const GROWTH: i64 = 8;
 /// The last records of each partition, by the partition's index.
 type Tails = BTreeMap<i32, VecDeque<ConsumerRecord>>;
 
-/// The `count` newest records before `ends`. The consumer has these partitions assigned.
+/// Returns the `count` newest records before `ends`, whose partitions must be assigned already.
 pub(super) async fn read(
     records: &mut Records,
     ends: &Offsets,
@@ -62,7 +62,7 @@ pub(super) async fn read(
     }
 }
 
-/// A record shares the buffer of its whole fetch, so a copy lets that buffer go.
+/// Copies a record's bytes. Otherwise, the record would keep the buffer of its whole fetch alive.
 fn detached(mut record: ConsumerRecord) -> ConsumerRecord {
     let headers = record.headers.iter_mut().map(|header| &mut header.value);
     for bytes in headers.chain([&mut record.key, &mut record.value]).flatten() {
@@ -71,7 +71,7 @@ fn detached(mut record: ConsumerRecord) -> ConsumerRecord {
     record
 }
 
-/// Takes the last record of the partition whose last record is the newest, `count` times.
+/// Merges the tails backwards by timestamp, and returns the `count` newest records, oldest first.
 fn newest(mut tails: Tails, count: usize) -> Vec<ConsumerRecord> {
     let last_of =
         |tail: &VecDeque<ConsumerRecord>| tail.back().map(|it| (it.timestamp, it.partition));

@@ -1,7 +1,8 @@
 //! The short commands for everyday work, such as `klamm topics list` and `klamm consume`.
 //!
-//! They are a second spelling of Kafka's tools in `commands`, and use the same requests and tables.
-//! Unlike those tools, they need no address, take names literally, and exit with 1 on any failure.
+//! These commands use the same requests and tables as Kafka's tools in the crate `commands/kafka`.
+//! Unlike those tools, the short commands need no address, take names literally, and exit with 1 on
+//! any failure.
 //!
 //! Invariant: an error is printed once, without the class of a Java exception.
 
@@ -48,10 +49,10 @@ pub struct Request {
     pub target: Target,
 }
 
-/// Reads the arguments and runs `command`, unless they ask for help.
+/// Parses the arguments and runs `command`, unless the arguments request help.
 ///
 /// # Errors
-/// When the arguments are wrong, or the command fails.
+/// Fails if the arguments are wrong, or the command fails.
 pub fn run(
     control: &Control,
     call: &Call,
@@ -68,7 +69,7 @@ pub fn run(
     })
 }
 
-/// The end of an error about an unknown name, if one of `names` is spelled almost the same.
+/// Returns a "did you mean" suffix for an error, if one of `names` is spelled almost like `name`.
 pub fn suggestion<T: AsRef<str> + Ord>(
     name: &str,
     names: impl Iterator<Item = T>,
@@ -103,8 +104,8 @@ fn check_name(name: &str) -> Result<()> {
     parsed.map_err(|error| anyhow!("`{}` cannot name a topic: {error}", printable(name.as_bytes())))
 }
 
-/// A short command must not damage the state of the brokers, the registry or Connect. `only` names
-/// the command that can make the change.
+/// Refuses to change a topic that holds the state of the brokers, the registry or Connect. `only`
+/// names the command that can make the change.
 fn refuse_platform_topic(name: &str, only: &str) -> Result<()> {
     match TopicOwner::of(name).filter(|_| TopicOwner::is_platform(name)) {
         Some(owner) => bail!("{name} has {}, so only {only}", owner.content()),

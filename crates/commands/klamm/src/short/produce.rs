@@ -53,7 +53,7 @@ pub const CONTROL: Control = Control {
     operand: "TOPIC",
 };
 
-/// A failed cluster refuses every line for the same reason, so only the first lines are named.
+/// A failed cluster refuses every line for the same reason, so only the first failures are printed.
 const REPORTED_COUNT_MAX: usize = 20;
 
 /// The outcomes of the lines, which the producer's thread also updates.
@@ -85,7 +85,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         });
         let (tally, mut signals) = (Arc::default(), Signals::catch(OnHangup::Stop)?);
         let sent = signals.unless_caught(send(&reader, &producer, partition_count, &tally)).await;
-        // Whatever has ended the input, the lines before it are still written.
+        // Even if an error or a signal has ended the input, the earlier lines are still written.
         let closed = signals.unless_caught(producer.close()).await;
         let [written, refused] =
             [&tally.written, &tally.refused].map(|it| it.load(Ordering::Relaxed));
@@ -177,7 +177,7 @@ async fn send(
         };
         match producer.send_with_callback(record, count).await {
             Ok(()) => {}
-            // Each further line would wait as long as this one.
+            // Stop, because each further line would wait for the same timeout.
             Err(error) if error.kind() == client::ErrorKind::Timeout => {
                 return Err(error).context(format!("stop at line {number}"));
             }
@@ -197,7 +197,7 @@ fn reason_of(error: &str) -> &str {
     }
 }
 
-/// The producer would wait a minute for a partition that does not exist.
+/// Rejects a partition that does not exist, because the producer would wait a minute for it.
 fn check_partition(record: &Record, count: usize) -> Result<(), String> {
     match record.partition {
         Some(index) if !usize::try_from(index).is_ok_and(|index| index < count) => {

@@ -47,10 +47,10 @@ const NAMES: [&str; 11] = [
     "valueBase64",
 ];
 
-/// The fields of an object, each with its JSON. A decimal keeps all its digits that way.
+/// The fields of an object as unparsed JSON, so that a decimal keeps all its digits.
 type Members<'a> = BTreeMap<String, &'a RawValue>;
 
-/// The inner error is the fault of one line. The outer error, a failed registry, ends the command.
+/// The inner error affects one line. The outer error is a registry failure, and ends the command.
 type Read<T> = Result<Result<T, String>>;
 
 /// The registry of the cluster, unless `--raw` is given.
@@ -58,7 +58,6 @@ pub(super) fn subjects(target: &Target, values: &Values) -> Result<Option<Subjec
     target.registry_settings().filter(|_| !values.has(RAW.long)).map(Subjects::new).transpose()
 }
 
-/// Whether `--format` asks for JSON.
 pub(super) fn is_json(values: &Values) -> Result<bool> {
     match values.last("format") {
         None | Some("text") => Ok(false),
@@ -67,7 +66,6 @@ pub(super) fn is_json(values: &Values) -> Result<bool> {
     }
 }
 
-/// Prints records.
 pub(super) struct Printer {
     pub(super) subjects: Option<Subjects>,
     pub(super) is_json: bool,
@@ -81,7 +79,8 @@ impl Printer {
     /// Appends the line of a record.
     pub(super) fn print(&self, record: &ConsumerRecord, line: &mut Vec<u8>) -> Result<()> {
         if self.is_json {
-            // JSON allows some control characters in its strings, and nowhere else.
+            // JSON leaves some control characters unescaped. They occur only in strings, so
+            // escaping is safe.
             for letter in self.object(record)?.finish().chars() {
                 match controls_terminal(letter) {
                     true => write!(line, "\\u{:04x}", u32::from(letter))?,
@@ -123,7 +122,7 @@ impl Printer {
 
     fn decode(&self, record: &ConsumerRecord, field: Field) -> Result<Option<Decoded>> {
         let decoded = self.subjects.as_ref().map_or(Ok(None), |it| it.decode(record, field))?;
-        // Such a value starts with a zero byte and a plausible id.
+        // A value that has a schema starts with a zero byte and a plausible schema id.
         if let (None, Field::Value, Some([0, 0, a, b, c, ..])) = (&decoded, field, field.of(record))
             && [a, b, c] != [&0; 3]
             && !self.has_explained_schemas.replace(true)
@@ -167,7 +166,6 @@ impl Printer {
     }
 }
 
-/// Reads records.
 pub(super) struct Reader {
     pub(super) subjects: Option<Subjects>,
     /// The schema ids of the topic's subjects for keys and for values, with the latest first.
@@ -202,7 +200,8 @@ impl Reader {
         Ok(Ok(record))
     }
 
-    /// A key or a value that was typed as text. With a subject, the text is JSON or a bare string.
+    /// Encodes a key or value that was typed as text. With a schema, the text is JSON or a bare
+    /// string.
     pub(super) fn text(&self, field: Field, text: Bytes) -> Read<Bytes> {
         let Some(&id) = self.ids_of(field).first() else { return Ok(Ok(text)) };
         let Ok(text) = str::from_utf8(&text) else {
@@ -232,7 +231,8 @@ impl Reader {
             return Err("it has no value; write \"value\":null for a tombstone".to_owned());
         }
         record.timestamp = timestamp(&members)?;
-        // A copy has an offset. Its topic may have other partitions, so its key decides by default.
+        // A line with an offset was copied from a topic that may have another number of partitions,
+        // so by default the key decides the partition.
         if self.keeps_partitions || !members.contains_key("offset") {
             record.partition = number(&members, "partition")?.or(record.partition);
         }
@@ -260,7 +260,7 @@ impl Reader {
             Ok(None) if !members.contains_key(&id_name) => {
                 ids.first().copied().filter(|_| has_data)
             }
-            // The id may be that of another registry, where it stands for another schema.
+            // The id may come from another registry, in which it stands for another schema.
             Ok(id) if has_data && !ids.is_empty() && !id.is_some_and(|id| ids.contains(&id)) => {
                 let own =
                     id.map_or_else(|| "no schema".to_owned(), |id| format!("the schema {id}"));
@@ -271,7 +271,7 @@ impl Reader {
                 )));
             }
             Ok(id) => id,
-            // The bytes need no id, and a record's header may have a GUID in its place.
+            // Raw bytes need no id, and the field may hold a GUID from the record's header instead.
             Err(_) if bytes.is_some() => None,
             Err(reason) => return Ok(Err(reason)),
         };
@@ -291,7 +291,7 @@ impl Reader {
         let Some(subjects) = &self.subjects else {
             return Ok(Err(format!("{name}SchemaId needs --schema-registry")));
         };
-        // The line of the input is reported, so the line within the value would only confuse.
+        // The error already names the input line, so a line number within the value would confuse.
         let refusal =
             |it: String| format!("the schema refuses the {name}: {it}").replace("line 1, ", "");
         Ok(subjects.encode(id, json)?.map(Bytes::from).map_err(refusal))
@@ -316,7 +316,8 @@ fn base64(members: &Members<'_>, name: &str) -> Result<Option<Bytes>, String> {
     bytes.transpose().map_err(|_| format!("{name} is not base64"))
 }
 
-/// Reads milliseconds or a date with a time. A record of the oldest format has -1 for none.
+/// Parses milliseconds, or a date with a time. Records of the oldest format have -1 for no
+/// timestamp.
 fn timestamp(members: &Members<'_>) -> Result<Option<i64>, String> {
     let text = members.get("timestamp").and_then(|it| serde_json::from_str::<&str>(it.get()).ok());
     match text

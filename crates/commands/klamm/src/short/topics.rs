@@ -170,7 +170,7 @@ pub fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// Sets the keys that have a value, and resets the others. Everything is validated first.
+/// Sets the keys that have a value, and resets the other keys. All changes are validated first.
 async fn change(
     Request { values, operands, target }: &Request,
     settings: Vec<(String, Option<String>)>,
@@ -290,9 +290,8 @@ pub fn unknown_key(name: &str) -> String {
     format!("{}{}", unknown_topic_key_message(name), hint.unwrap_or_default())
 }
 
-/// The controller responds before the brokers have learned of a new topic. Wait for each of them,
-/// so that the next command finds the topic. The topic exists in any case, so a timeout is no
-/// failure.
+/// The controller responds before the brokers know a new topic, so this function waits for each
+/// broker. The next command then finds the topic. A timeout is not an error, as the topic exists.
 async fn wait_for_brokers(admin: &Admin, name: &str) {
     let _ = tokio::time::timeout(PROPAGATION_TIMEOUT, async {
         let probe = Probe::new(admin.cluster(), inspection::SILENCE / 3);

@@ -1,4 +1,4 @@
-//! `klamm cluster add`: one more broker for a cluster that runs.
+//! `klamm cluster add`: adds a broker to a running test cluster.
 
 use std::process::ExitCode;
 
@@ -32,7 +32,7 @@ pub const CONTROL: Control = Control {
 /// Runs the command.
 ///
 /// # Errors
-/// When there is no cluster, it does not run, or the broker does not start.
+/// Fails if there is no cluster, the cluster is not running, or the broker does not start.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else {
         return Ok(ExitCode::SUCCESS);

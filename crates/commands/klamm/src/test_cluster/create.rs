@@ -1,4 +1,4 @@
-//! Folders of new nodes, formatted as `klamm storage format` does it.
+//! Creates the folders of new nodes, and formats them as `klamm storage format` does.
 
 use std::fs;
 use std::path::Path;
@@ -19,14 +19,11 @@ use super::properties::{HOST, Properties};
 use crate::credentials::{Authority, CONTROLLER_LISTENER, User};
 use crate::draft;
 
-/// The user in the first commands for a secured cluster, which add it.
+/// The user that the suggested commands for a secured cluster add.
 pub(super) const EXAMPLE_USER: &str = "alice";
 
-/// Creates these nodes in the directory of a cluster, or none of them. Controllers are the nodes of
-/// a new cluster.
-///
-/// # Errors
-/// When the disk fails.
+/// Creates all of these nodes in a cluster's directory, or none of them if an error occurs. If the
+/// nodes include controllers, they form a new cluster.
 pub(super) fn create_nodes(directory: &Path, cluster_id: &str, nodes: &[Properties]) -> Result<()> {
     let voters = first_voters(nodes)?;
     let is_secure = nodes.iter().any(|node| node.is_secure);
@@ -53,8 +50,8 @@ pub(super) fn create_nodes(directory: &Path, cluster_id: &str, nodes: &[Properti
     })
 }
 
-/// The voters of a new quorum: all controllers among the nodes. Brokers that are added to a cluster
-/// find them in its metadata.
+/// Returns the voters of a new quorum, which are all controllers among `nodes`. A broker that is
+/// added to an existing cluster finds the voters in the cluster's metadata.
 fn first_voters(nodes: &[Properties]) -> Result<InitialVoters> {
     let random = Random::from_system()?;
     let controllers = nodes.iter().filter_map(|node| Some((node.id, node.controller_port?)));
@@ -87,7 +84,7 @@ fn prepare(
     let written = private_files::ensure_folder(folder).and_then(|()| fs::write(&file, node.text()));
     written.with_context(|| format!("write {}", file.display()))?;
     let mut config = node_files::configuration(&file)?;
-    // The file has them relative to the folder, which is not where this command works.
+    // The file's paths are relative to the folder, which is not this command's working directory.
     config.node.place_directories(folder);
     let plan = FormatPlan {
         config: &config,

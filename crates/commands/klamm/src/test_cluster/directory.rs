@@ -1,4 +1,4 @@
-//! The directory of a cluster and the nodes in it.
+//! Finds the nodes of a test cluster in the cluster's directory.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -22,9 +22,9 @@ pub(super) const CONFIG_FILE: &str = "server.properties";
 /// A cluster on this machine.
 #[derive(Debug)]
 pub(super) struct ClusterDirectory {
-    /// Absolute and without links, as processes show it.
+    /// The absolute path without symbolic links, which is the form that processes report.
     pub(super) path: PathBuf,
-    /// By id; at least one of them is a controller.
+    /// The nodes, sorted by id. At least one node is a controller.
     pub(super) nodes: Vec<ClusterNode>,
 }
 
@@ -36,23 +36,19 @@ pub(super) struct ClusterNode {
     pub(super) folder: PathBuf,
 }
 
-/// The roles of a node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
     Broker,
     Controller,
-    /// A broker with a vote in the quorum of the controllers.
+    /// A broker that is also a voter of the controller quorum.
     Both,
 }
 
-/// The nodes that run, by id.
+/// The running nodes, by id.
 pub(super) type Running = BTreeMap<u16, RunningNode>;
 
 impl ClusterDirectory {
-    /// The cluster in a directory; none if there is none.
-    ///
-    /// # Errors
-    /// When the directory cannot be read.
+    /// Returns the cluster in a directory, if there is one. Fails if the directory cannot be read.
     pub(super) fn find(path: &Path) -> Result<Option<Self>> {
         let context = || format!("read directory {}", path.display());
         let path = match fs::canonicalize(path) {
@@ -68,10 +64,7 @@ impl ClusterDirectory {
         Ok(has_controller.then_some(Self { path, nodes }))
     }
 
-    /// The cluster in a directory.
-    ///
-    /// # Errors
-    /// When there is none, or the directory cannot be read.
+    /// Returns the cluster in a directory. Fails if there is none, or the directory cannot be read.
     pub(super) fn open(path: &Path) -> Result<Self> {
         let found = Self::find(path)?;
         found.with_context(|| {
@@ -80,10 +73,7 @@ impl ClusterDirectory {
         })
     }
 
-    /// The nodes that are meant: the one with this id, or all.
-    ///
-    /// # Errors
-    /// When there is no such node.
+    /// Returns the node with this id, or all nodes if `id` is `None`. Fails if no node has the id.
     pub(super) fn select(&self, id: Option<u16>) -> Result<Vec<&ClusterNode>> {
         let nodes = self.nodes.iter().filter(|node| id.is_none_or(|id| node.id == id));
         let nodes: Vec<_> = nodes.collect();
@@ -103,15 +93,12 @@ impl ClusterDirectory {
         self.nodes.iter().filter(|node| node.role.is_controller())
     }
 
-    /// Whether it was created with `--secure`.
+    /// Returns whether the cluster was created with `--secure`.
     pub(super) fn is_secure(&self) -> bool {
         self.nodes.iter().any(|node| node.folder.join(KEY_STORE).exists())
     }
 
-    /// The nodes that run.
-    ///
-    /// # Errors
-    /// When it cannot be seen what runs.
+    /// Returns the running nodes. Fails if the running processes cannot be listed.
     pub(super) fn running(&self) -> Result<Running> {
         let processes = Selection::default().find()?.into_iter();
         let running = processes.filter_map(|process| {
@@ -124,7 +111,7 @@ impl ClusterDirectory {
 }
 
 impl ClusterNode {
-    /// The node with this folder; none if it is another file.
+    /// Returns the node that has this folder, or `None` if the path is not a node's folder.
     fn at(folder: PathBuf) -> Option<Self> {
         let (kind, id) = folder.file_name()?.to_str()?.split_once('-')?;
         let role = Role::ALL.into_iter().find(|role| role.kind() == kind);
@@ -136,18 +123,13 @@ impl ClusterNode {
         self.folder.join(CONFIG_FILE)
     }
 
-    /// The configuration that it starts with next.
-    ///
-    /// # Errors
-    /// When its file is refused.
+    /// Loads the configuration for the node's next start. Fails if the node's file is invalid.
     pub(super) fn config(&self) -> Result<BrokerConfig> {
         node_files::configuration(&self.config_file())
     }
 
-    /// The port that it will listen on, the first if there are several.
-    ///
-    /// # Errors
-    /// When its file is refused.
+    /// Returns the port of the node's first configured listener. Fails if the node's file is
+    /// invalid.
     pub(super) fn port(&self) -> Result<u16> {
         Ok(self.config()?.listeners.listeners.first().map_or(0, |listener| listener.port))
     }
@@ -164,7 +146,7 @@ impl Role {
         self != Self::Broker
     }
 
-    /// The word for a node with these roles, which its folder begins with.
+    /// The word for a node with these roles, which is also the prefix of the node's folder.
     pub(super) const fn kind(self) -> &'static str {
         match self {
             Self::Broker => "broker",
@@ -173,7 +155,7 @@ impl Role {
         }
     }
 
-    /// `process.roles`.
+    /// The value of `process.roles`.
     pub(super) const fn names(self) -> &'static str {
         match self {
             Self::Broker => "broker",
@@ -190,11 +172,8 @@ impl fmt::Display for ClusterNode {
     }
 }
 
-/// Keeps other commands from creating or starting nodes in a directory, until the result is
-/// dropped.
-///
-/// # Errors
-/// When another command does that now.
+/// Keeps other commands from creating or starting nodes in a directory until the returned file is
+/// dropped. Fails if another command holds the lock.
 pub(super) fn lock(path: &Path) -> Result<File> {
     draft::lock(path, "starting the cluster")
 }

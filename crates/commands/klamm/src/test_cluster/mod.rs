@@ -1,6 +1,6 @@
-//! `klamm cluster start|stop|kill|add|status`: a cluster of processes on this machine, for trying
-//! things out and for tests. Each node is one of `klamm server start -daemon`, so the commands for
-//! those see it too.
+//! `klamm cluster start|stop|kill|add|status`: runs a cluster of processes on this machine, for
+//! experiments and tests. Each node runs as with `klamm server start -daemon`, so the
+//! `klamm server` commands see the node too.
 //!
 //! ```text
 //! klamm-cluster/
@@ -13,12 +13,10 @@
 //! A secured cluster also has the files of `credentials`.
 //!
 //! Invariants:
-//! - No state is kept beside the folders: a node is there if its folder is, and runs if a process
-//!   says that it was started with the file in it.
-//! - A folder gets its name when its data is formatted. From then on it is never formatted, moved
-//!   or deleted here.
-//!
-//! Not the job of this module: clusters on other machines (`target::cluster`).
+//! - The folders are the only state. A node exists if its folder exists, and the node is running
+//!   if a process reports that it was started with the configuration file in that folder.
+//! - A folder gets its final name only after its data is formatted. From then on, these commands
+//!   never format, move or delete the folder.
 
 mod add;
 mod create;
@@ -52,30 +50,23 @@ const DATA: OptionSpec = OptionSpec::optional(
     "The directory of the cluster. Default: ./klamm-cluster.",
 );
 
-/// The value of `--bootstrap-server` for the cluster in a directory.
-///
-/// # Errors
-/// When there is no cluster, or a configuration is refused.
+/// Returns the value of `--bootstrap-server` for the cluster in a directory. Fails if there is no
+/// cluster, or a node's configuration is invalid.
 pub(super) fn servers(directory: &Path) -> Result<String> {
     let cluster = ClusterDirectory::open(directory)?;
     let servers = cluster.brokers().map(|it| Ok(format!("{}:{}", properties::HOST, it.port()?)));
     Ok(servers.collect::<Result<Vec<_>>>()?.join(","))
 }
 
-/// The folders of the nodes of the cluster in a directory.
-///
-/// # Errors
-/// When there is no cluster.
+/// Returns the node folders of the cluster in a directory. Fails if there is no cluster.
 pub(super) fn folders(directory: &Path) -> Result<Vec<PathBuf>> {
     Ok(ClusterDirectory::open(directory)?.nodes.into_iter().map(|node| node.folder).collect())
 }
 
-/// The directory that the options name.
 fn directory_of(values: &Values) -> &Path {
     Path::new(values.last(DATA.long).unwrap_or(LOCAL_CLUSTER))
 }
 
-/// The id of a node, as it is typed.
 fn node_id(text: &str) -> Result<u16> {
     text.parse().with_context(|| format!("read node id `{text}`"))
 }

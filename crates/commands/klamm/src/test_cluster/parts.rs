@@ -1,6 +1,6 @@
-//! The parts of a test cluster beside its nodes: a schema registry, a Connect worker and a console.
+//! Manages the *parts* of a test cluster: its schema registry, Connect worker and console.
 //!
-//! Invariant: a part belongs to the cluster if its file in `parts/` exists. So each later start
+//! Invariant: a part belongs to the cluster if its file in `parts/` exists. Each later start thus
 //! runs the same parts with the same settings, and deleting the cluster's directory removes them.
 
 use std::ffi::OsString;
@@ -46,11 +46,11 @@ pub(super) const CONNECT_PORT: OptionSpec = OptionSpec::optional(
 );
 
 const FOLDER: &str = "parts";
-/// The user of the REST APIs, as `USER=PASSWORD`.
+/// The file with the login of the REST APIs, as `USER=PASSWORD`.
 const PASSWORD_FILE: &str = "parts/passwords";
 const PASSWORD_KEY: &str = "klamm.rest.password.file";
 
-/// In the order in which they start.
+/// The variants are listed in the order in which the parts start.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Part {
     Registry,
@@ -58,20 +58,17 @@ pub(super) enum Part {
     Console,
 }
 
-/// A part that the options ask for.
-pub(super) struct Wish {
+/// A part that the options request.
+pub(super) struct PartRequest {
     pub(super) part: Part,
-    /// None keeps the part's port.
+    /// `None` keeps the part's current port.
     port: Option<u16>,
 }
 
-impl Wish {
-    /// The parts that the options ask for.
-    ///
-    /// # Errors
-    /// When a port is invalid, or this build lacks a part.
+impl PartRequest {
+    /// Returns the requested parts. Fails if a port is invalid, or this build lacks a part.
     pub(super) fn all_of(values: &Values) -> Result<Vec<Self>> {
-        let mut wishes = Vec::new();
+        let mut requests = Vec::new();
         for part in Part::ALL {
             let (flag, port_option) = part.options();
             let port = values
@@ -80,24 +77,24 @@ impl Wish {
             let (port, is_all) = (port.transpose()?, values.has(ALL.long));
             if is_all || port.is_some() || values.has(flag.long) {
                 part.check_is_built()?;
-                wishes.push(Self { part, port });
+                requests.push(Self { part, port });
             }
         }
-        Ok(wishes)
+        Ok(requests)
     }
 
     /// The stopped parts of a secured cluster that an earlier release has left without a password.
     pub(super) fn of_unprotected(cluster: &ClusterDirectory) -> Result<Vec<Self>> {
-        let mut wishes = Vec::new();
+        let mut requests = Vec::new();
         for (part, process) in Part::of(cluster)? {
             if part.needs_password(cluster) && process.is_none() && part.login(cluster)?.is_none() {
-                wishes.push(Self { part, port: None });
+                requests.push(Self { part, port: None });
             }
         }
-        Ok(wishes)
+        Ok(requests)
     }
 
-    /// Writes the part's file. Returns whether that has changed it.
+    /// Writes the part's file, and returns whether its settings have changed.
     pub(super) fn save(&self, cluster: &ClusterDirectory) -> Result<bool> {
         let (part, file) = (self.part, self.part.file(cluster));
         if !file.exists() {
@@ -144,7 +141,7 @@ impl Part {
         }
     }
 
-    /// The name of its option, its file and its log.
+    /// The name of the part's option, file and log.
     pub(super) const fn id(self) -> &'static str {
         self.options().0.long
     }
@@ -192,7 +189,7 @@ impl Part {
         Ok(first.map(|(user, password)| Secret::new(format!("{user}:{password}"))))
     }
 
-    /// Starts the part and returns its URL, which for the console has the access token.
+    /// Starts the part, and returns its URL. The console's URL contains the access token.
     pub(super) fn start(self, cluster: &ClusterDirectory, servers: &str) -> Result<String> {
         let mut arguments = Vec::<OsString>::from(["klamm".into(), self.id().into()]);
         match self {
@@ -220,7 +217,7 @@ impl Part {
             program: std::env::current_exe().context("find program")?,
             arguments,
             variables: Some(variables),
-            // The paths in a connector's configuration are relative to where the user works.
+            // Paths in a connector's configuration are relative to the user's working directory.
             directory: if self == Self::Worker {
                 std::env::current_dir()?
             } else {
@@ -238,7 +235,7 @@ impl Part {
             anyhow!("the {} has not started: {reason}{hint}", self.name())
         })?;
         std::io::stderr().write_all(&complaint)?;
-        // The report of a start ends with the URL.
+        // A part's startup message ends with its URL.
         Ok(report.split_whitespace().next_back().unwrap_or_default().to_owned())
     }
 

@@ -1,4 +1,4 @@
-//! The layout of a new cluster: how many brokers, and which ports.
+//! Plans a new test cluster: the number of brokers, and their ports.
 
 use std::fs::{self, File};
 use std::path::Path;
@@ -34,36 +34,30 @@ pub(super) const SECURE: OptionSpec = OptionSpec::flag(
      and the client file admin.properties.",
 );
 
-/// The largest id of a broker, and number of them.
+/// The highest broker id, and thus the largest number of brokers.
 pub(super) const BROKERS_MAX: u16 = 99;
 
-/// The options for a new cluster.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) struct Plan {
     broker_count: u16,
-    /// Of the first broker.
+    /// The client port of the first broker.
     port: u16,
     is_secure: bool,
 }
 
 impl Plan {
-    /// The plan that the options say.
-    ///
-    /// # Errors
-    /// When a number is too small or too large.
+    /// Reads the plan from the options. Fails if a number is out of range.
     pub(super) fn of(values: &Values) -> Result<Self> {
         let broker_count = number(values, NODES.long, 3, 1..=BROKERS_MAX)?;
-        // The controllers have the ports before, and the last broker needs one, too.
+        // The controllers use the ports below the first port, and the brokers the ports above.
         let first = controller_count(broker_count) + 1;
         let port = number(values, PORT.long, 9092, first..=u16::MAX - broker_count + 1)?;
         Ok(Self { broker_count, port, is_secure: values.has(SECURE.long) })
     }
 
-    /// Checks that the options that are given fit a cluster that there is: the command that has
-    /// created it also starts it again.
-    ///
-    /// # Errors
-    /// When it has another number of brokers or other ports, or is not secured.
+    /// Checks that the given options match an existing cluster, so that the command that created
+    /// the cluster can also start it again. Fails if the number of brokers or the port differs, or
+    /// if `--secure` is given for an unsecured cluster.
     pub(super) fn check_same(&self, cluster: &ClusterDirectory, values: &Values) -> Result<()> {
         if self.is_secure && !cluster.is_secure() {
             bail!(
@@ -92,10 +86,8 @@ impl Plan {
         Ok(())
     }
 
-    /// Creates the cluster in a directory that is empty or does not exist, and locks it.
-    ///
-    /// # Errors
-    /// When a port is taken, or the directory cannot be used. Then nothing is left there.
+    /// Creates the cluster in an empty or missing directory, and locks the directory. If a port is
+    /// taken or the directory cannot be used, fails and leaves nothing behind.
     pub(super) fn create(&self, path: &Path) -> Result<(ClusterDirectory, File)> {
         let nodes = self.nodes();
         for node in &nodes {
@@ -114,7 +106,7 @@ impl Plan {
         private_files::ensure_folder(path).with_context(context)?;
         let created = self.fill(path, &nodes).with_context(context);
         if created.is_err() && !is_there {
-            // It is empty again.
+            // The failed attempt has left the directory empty.
             let _ = fs::remove_dir(path);
         }
         created
@@ -152,8 +144,8 @@ impl Plan {
     }
 }
 
-/// The number of brokers that are controllers as well: three, of which one may fail, if there are
-/// so many. Two would be one more that must not.
+/// Returns the number of brokers that are also controllers. Three controllers survive one failure.
+/// Two controllers would both have to run, so a smaller cluster gets only one.
 pub(crate) const fn controller_count(broker_count: u16) -> u16 {
     if broker_count < 3 { 1 } else { 3 }
 }

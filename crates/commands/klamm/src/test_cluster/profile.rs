@@ -26,7 +26,7 @@ pub(super) fn save(cluster: &ClusterDirectory, servers: &str) -> Result<Option<S
     Ok(User::admin().save_profile(&cluster.path, servers, id, services))
 }
 
-/// The commands to try next. `profile` is that of a secured cluster.
+/// Returns the commands to try next. `profile` names the admin's profile of a secured cluster.
 pub(super) fn next_commands(
     cluster: &ClusterDirectory,
     (servers, profile): (&str, Option<&str>),

@@ -1,4 +1,4 @@
-//! The `server.properties` of the nodes, for people to read and change.
+//! Generates the `server.properties` of the nodes, with comments for users who edit the files.
 
 use std::path::Path;
 
@@ -11,13 +11,13 @@ use crate::replicas::Replicas;
 /// The address of all nodes.
 pub(super) const HOST: &str = "127.0.0.1";
 
-/// Everything that differs from file to file.
+/// The settings that differ between the nodes' files.
 #[derive(Debug, Clone)]
 pub(super) struct Properties {
     pub(super) id: u16,
     /// The port for clients.
     pub(super) port: u16,
-    /// The port for other nodes, if it is a controller as well.
+    /// The port of the controller listener, if the node is also a controller.
     pub(super) controller_port: Option<u16>,
     /// The ports of all controllers.
     pub(super) quorum_ports: Vec<u16>,
@@ -34,7 +34,7 @@ impl Properties {
         }
     }
 
-    /// Its listeners, each with its port.
+    /// Returns the name and the port of each listener.
     pub(super) fn listeners(&self) -> impl Iterator<Item = (&'static str, u16)> {
         let of_controller = self.controller_port.map(|port| (CONTROLLER_LISTENER, port));
         // Brokers find each other's ports in the metadata, so any free one will do.
@@ -43,7 +43,6 @@ impl Properties {
         [(of_clients, self.port)].into_iter().chain(internal).chain(of_controller)
     }
 
-    /// The content of the file.
     pub(super) fn text(&self) -> String {
         let (id, replicas) = (self.id, self.replicas.text());
         let roles = self.role().names();

@@ -1,5 +1,5 @@
-//! `klamm cluster start`: creates a cluster where there is none, and starts the nodes and the
-//! parts that do not run.
+//! `klamm cluster start`: creates the cluster if it does not exist, and starts the nodes and the
+//! parts that are not running.
 
 use std::ffi::OsString;
 use std::io::{self, Write};
@@ -19,7 +19,7 @@ use terminal::measures::id_list;
 use terminal::output::Output;
 
 use super::directory::{ClusterDirectory, ClusterNode, Running, lock};
-use super::parts::{ALL, CONNECT, CONNECT_PORT, Part, REGISTRY, REGISTRY_PORT, Wish};
+use super::parts::{ALL, CONNECT, CONNECT_PORT, Part, PartRequest, REGISTRY, REGISTRY_PORT};
 use super::plan::{NODES, PORT, Plan, SECURE};
 use super::wiring::{self, TIERED_STORAGE};
 use super::{DATA, directory_of, node_id, profile, status};
@@ -50,7 +50,7 @@ pub const CONTROL: Control = Control {
 /// Runs the command.
 ///
 /// # Errors
-/// When there is no cluster and none can be created, or a node does not start.
+/// Fails if there is no cluster and none can be created, or a node does not start.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, id)) = CONTROL.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -58,7 +58,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let path = directory_of(&values);
     let id = id.as_deref().map(node_id).transpose()?;
     let plan = Plan::of(&values)?;
-    let mut wishes = Wish::all_of(&values)?;
+    let mut requests = PartRequest::all_of(&values)?;
     let found = match id {
         Some(_) => Some(ClusterDirectory::open(path)?),
         None => ClusterDirectory::find(path)?,
@@ -72,12 +72,12 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         None => plan.create(path)?,
     };
     if id.is_none() {
-        wishes.extend(Wish::of_unprotected(&cluster)?);
+        requests.extend(PartRequest::of_unprotected(&cluster)?);
     }
-    for wish in &wishes {
+    for request in &requests {
         // The console's token is stored nowhere, so only a restart can print its address again.
-        if wish.save(&cluster)? || wish.part == Part::Console {
-            wish.part.stop(&cluster)?;
+        if request.save(&cluster)? || request.part == Part::Console {
+            request.part.stop(&cluster)?;
         }
     }
     let mut outdated = wiring::configure_brokers(&cluster, values.has(TIERED_STORAGE.long))?;
@@ -93,7 +93,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     out.table(&status::table(&cluster, &running))?;
     let servers = bootstrap_servers(&cluster, &running);
     let mut parts = Part::of(&cluster)?;
-    parts.retain(|(part, _)| id.is_none() || wishes.iter().any(|wish| wish.part == *part));
+    parts.retain(|(part, _)| id.is_none() || requests.iter().any(|request| request.part == *part));
     let started = start_parts(&cluster, parts, &servers);
     let profile = if cluster.is_secure() { profile::save(&cluster, &servers)? } else { None };
     if id.is_none() {
@@ -111,7 +111,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Starts the parts that do not run. Returns the URL of each part, as far as it is known.
+/// Starts the parts that are not running. Returns the URL of each part whose URL is known.
 fn start_parts(
     cluster: &ClusterDirectory,
     parts: Vec<(Part, Option<RunningNode>)>,
@@ -156,11 +156,11 @@ fn print_parts(
     Ok(())
 }
 
-/// Starts those of the nodes that do not run, waits until they are ready, and says whether there
-/// were any. Controllers are first, because brokers register with them.
+/// Starts those `nodes` that are not running, waits until they are ready, and returns whether there
+/// were any. Controllers start first, because brokers register with them.
 ///
 /// # Errors
-/// When one does not start; the others go on.
+/// Fails if a node does not start. The nodes that have started keep running.
 pub(super) fn start_nodes(cluster: &ClusterDirectory, nodes: &[&ClusterNode]) -> Result<bool> {
     let mut running = cluster.running()?;
     for process in running.values().filter(|it| it.statement.phase == Phase::Stopping) {
@@ -179,11 +179,8 @@ pub(super) fn start_nodes(cluster: &ClusterDirectory, nodes: &[&ClusterNode]) ->
     Ok(!controllers.is_empty() || !brokers.is_empty())
 }
 
-/// Checks that most controllers run, with those that are about to start. Without a majority none of
-/// them is active, and a node would wait for that and give up.
-///
-/// # Errors
-/// When they are too few.
+/// Fails unless a majority of the controllers is running or `starting`. Without a majority, there
+/// is no active controller, and a starting node would wait for one until it times out.
 pub(super) fn check_quorum(
     cluster: &ClusterDirectory,
     running: &Running,
@@ -200,7 +197,7 @@ pub(super) fn check_quorum(
     Ok(())
 }
 
-/// Starts nodes side by side and waits until each is ready or has failed.
+/// Starts the nodes in parallel, and waits until each node is ready or has failed.
 fn launch(nodes: &[&ClusterNode]) -> Result<()> {
     let begin = |node: &&ClusterNode| launch_of(node)?.begin();
     let starting: Vec<Result<Starting>> = nodes.iter().map(begin).collect();
@@ -237,7 +234,7 @@ fn launch_of(node: &ClusterNode) -> Result<Launch> {
     })
 }
 
-/// All brokers, so that a client keeps working when one of them is down.
+/// Lists all running brokers, so that a client keeps working when one broker is down.
 fn bootstrap_servers(cluster: &ClusterDirectory, running: &Running) -> String {
     let brokers = cluster.brokers().filter_map(|node| running.get(&node.id));
     brokers.filter_map(status::address).collect::<Vec<_>>().join(",")

@@ -1,4 +1,4 @@
-//! `klamm cluster status`: the nodes of a cluster, with what runs of them.
+//! `klamm cluster status`: prints the nodes and the parts of a test cluster, with their states.
 
 use std::process::ExitCode;
 
@@ -26,7 +26,7 @@ pub const CONTROL: Control = Control {
 /// Runs the command.
 ///
 /// # Errors
-/// When there is no cluster, or it cannot be seen what runs.
+/// Fails if there is no cluster, or the running processes cannot be listed.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -46,7 +46,6 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-/// A row for each node.
 pub(super) fn table(cluster: &ClusterDirectory, running: &Running) -> Table {
     let rows = cluster.nodes.iter().map(|node| {
         let process = running.get(&node.id);
@@ -75,7 +74,6 @@ pub(super) fn table(cluster: &ClusterDirectory, running: &Running) -> Table {
     }
 }
 
-/// A row for each part.
 fn parts_table(cluster: &ClusterDirectory) -> Result<Table> {
     let mut rows = Vec::new();
     for (part, process) in Part::of(cluster)? {
@@ -96,7 +94,7 @@ fn parts_table(cluster: &ClusterDirectory) -> Result<Table> {
     Ok(Table { layout: Layout::HEADED, columns, rows })
 }
 
-/// The address that others reach a node at; none until it is ready.
+/// Returns the first advertised address of a node, or `None` until the node is ready.
 pub(super) fn address(process: &RunningNode) -> Option<String> {
     let listener = process.statement.serving.as_ref()?.listeners.first()?;
     Some(listener.address.to_string())

@@ -1,4 +1,4 @@
-//! `klamm cluster stop` and `kill`: end nodes in order, or as a crash would.
+//! `klamm cluster stop` and `kill`: shut nodes down cleanly, or end them as a crash would.
 
 use std::process::ExitCode;
 
@@ -28,10 +28,10 @@ pub const KILL: Control = Control {
     operand: "ID",
 };
 
-/// Runs `stop`.
+/// Runs `klamm cluster stop`.
 ///
 /// # Errors
-/// When there is no node to stop, or one does not stop.
+/// Fails if there is no node to stop, or a node does not stop.
 pub fn stop(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, id)) = STOP.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -83,10 +83,10 @@ fn warn_of_other_clients(nodes: &[RunningNode]) -> Result<()> {
     Ok(())
 }
 
-/// Runs `kill`.
+/// Runs `klamm cluster kill`.
 ///
 /// # Errors
-/// When the node does not run.
+/// Fails if the node is not running.
 pub fn kill(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, id)) = KILL.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);

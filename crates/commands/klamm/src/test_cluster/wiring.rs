@@ -1,6 +1,6 @@
-//! The settings with which the brokers of a test cluster use its schema registry and its tier.
+//! Configures the brokers of a test cluster to use its schema registry and its tiered storage.
 //!
-//! Invariant: a setting that the user has pointed elsewhere is not changed.
+//! Invariant: a setting that the user has pointed to another registry or store is not changed.
 
 use std::fs::File;
 use std::io::Write;
@@ -20,7 +20,7 @@ pub(super) const TIERED_STORAGE: OptionSpec = OptionSpec::flag(
 
 const REGISTRY_KEY: &str = "confluent.schema.registry.url";
 const STORE_KEY: &str = "klamm.remote.storage.url";
-/// The keys that every broker of a cluster must share start like this.
+/// The prefixes of the keys that all brokers of a cluster must share.
 const SHARED_PREFIXES: [&str; 4] = ["confluent.", "klamm.remote.", "remote.log.", "rsm.config."];
 
 /// Adds the registry, and the tier if `adds_tier`, to the files of the brokers. Returns the ids of
@@ -61,8 +61,8 @@ pub(super) fn copy_shared_settings(from: &ClusterNode, to: &ClusterNode) -> Resu
     update_file(&to.config_file(), &settings).map(drop)
 }
 
-/// Appends the settings that a properties file does not have yet, because the last line of a key
-/// counts. Returns whether there were any.
+/// Appends the settings that are missing from a properties file or differ there, and returns
+/// whether there were any. Appending is enough, because the last line with a key takes effect.
 pub(super) fn update_file(file: &Path, settings: &[(&str, String)]) -> Result<bool> {
     let (current, mut text) = (target::cluster::file(&file.to_string_lossy())?, String::new());
     for (key, value) in settings.iter().filter(|(key, value)| current.get(*key) != Some(value)) {

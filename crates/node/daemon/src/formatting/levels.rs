@@ -1,7 +1,7 @@
-//! The levels of features that a cluster is formatted with.
+//! Chooses the feature levels with which a cluster is formatted.
 //!
-//! Messages that Kafka's tool prints as such have its words; where it shows the trace of an
-//! exception, they are ours.
+//! Where Kafka's tool prints a plain error message, this module uses the same words. Where Kafka's
+//! tool prints a stack trace, the message is Klamm's own.
 
 use std::collections::BTreeMap;
 
@@ -11,23 +11,23 @@ use metadata::features::{
     default_levels,
 };
 
-/// The first levels of a cluster.
+/// The feature levels of a new cluster.
 #[derive(Debug, PartialEq, Eq)]
 pub struct InitialLevels {
     pub metadata_version: MetadataVersion,
-    /// The levels that are records of the metadata log; `kraft.version` is not among them.
+    /// The levels that are stored as metadata records, which excludes `kraft.version`.
     pub of_records: Vec<(&'static str, i16)>,
 }
 
 impl InitialLevels {
-    /// The levels of a cluster for which none are chosen.
+    /// Returns the default levels.
     pub fn of_new_clusters() -> Self {
         let metadata_version = MetadataVersion::OF_NEW_CLUSTERS;
         Self { metadata_version, of_records: default_levels(metadata_version) }
     }
 
-    /// The levels of `release`, or those of a new cluster, changed by `--feature`. `is_dynamic`
-    /// says whether the quorum keeps its voters in its log.
+    /// Returns the levels of `release`, or else the defaults, with the `--feature` arguments in
+    /// `given` applied. `is_dynamic` is true if the quorum stores its voters in its log.
     pub fn choose<'a>(
         release: Option<MetadataVersion>,
         given: impl Iterator<Item = &'a str>,
@@ -64,8 +64,7 @@ fn parse_level(given: &str) -> Result<(&str, i16)> {
     Ok((name, parsed))
 }
 
-/// The way in which the voters are given decides the level. A level that is named has to be the
-/// same.
+/// A dynamic quorum implies `kraft.version` 1, and a static quorum 0. A given level must match.
 fn check_kraft_version(given: Option<i16>, is_dynamic: bool) -> Result<()> {
     let Some(level) = given else {
         return Ok(());

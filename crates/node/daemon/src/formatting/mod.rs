@@ -1,5 +1,5 @@
-//! The options for formatting the directories of a configuration, by command or by a node that
-//! starts without a configuration file.
+//! Builds the options for formatting a node's directories. Both the commands and a node that
+//! formats its own directories use this module.
 
 mod levels;
 pub mod scram;
@@ -18,7 +18,7 @@ use crate::node_files::directories;
 
 pub use levels::InitialLevels;
 
-/// The new cluster, and this node's part of it.
+/// Describes the new cluster, and this node's part in that cluster.
 #[derive(Debug)]
 pub struct FormatPlan<'a> {
     pub config: &'a BrokerConfig,
@@ -28,10 +28,10 @@ pub struct FormatPlan<'a> {
     pub ignore_formatted: bool,
 }
 
-/// A quorum of this node alone, at the advertised address of its controller.
+/// Returns a quorum whose only voter is this node, at its advertised controller address.
 ///
 /// # Errors
-/// When it is no controller.
+/// Fails if the node is not a controller, or has no controller listener.
 pub fn standalone(config: &BrokerConfig) -> Result<InitialVoters> {
     if !config.node.roles.controller {
         bail!("You can only use --standalone on a controller.");
@@ -44,10 +44,10 @@ pub fn standalone(config: &BrokerConfig) -> Result<InitialVoters> {
     Ok(InitialVoters::Standalone { endpoints: vec![endpoint] })
 }
 
-/// A quorum of the voters in `text`, which has the format of `--initial-controllers`.
+/// Returns a quorum of the voters in `text`, which has the format of `--initial-controllers`.
 ///
 /// # Errors
-/// When the text is malformed.
+/// Fails if the text is malformed.
 pub fn listed_voters(config: &BrokerConfig, text: &str) -> Result<InitialVoters> {
     let listener = config.listeners.controller_names.first().map_or("", String::as_str);
     Ok(InitialVoters::Listed { voters: voters::parse(text, listener)? })
@@ -56,7 +56,7 @@ pub fn listed_voters(config: &BrokerConfig, text: &str) -> Result<InitialVoters>
 /// Checks that formatting would not create a directory such as `~` or `$HOME`.
 ///
 /// # Errors
-/// When a directory with such a name does not exist yet.
+/// Fails if a directory with such a name does not exist yet.
 pub fn check_directory_names(config: &BrokerConfig) -> Result<()> {
     match config.node.literal_paths().find(|literal| !literal.path.is_dir()) {
         Some(literal) => bail!("{literal}, or create the directory first if the name is intended"),
@@ -65,10 +65,11 @@ pub fn check_directory_names(config: &BrokerConfig) -> Result<()> {
 }
 
 impl FormatPlan<'_> {
-    /// Directories get random ids, but for that of a voter, whose id is given.
+    /// Returns the options for formatting. Each directory gets a random id, except that the
+    /// metadata log directory of a listed voter gets the id from the list.
     ///
     /// # Errors
-    /// When the first records cannot be written down.
+    /// Fails if the bootstrap records cannot be encoded.
     pub fn options(&self, random: &Random, now_ms: i64) -> Result<FormatOptions> {
         let node = &self.config.node;
         let own_voter = match &self.voters {

@@ -1,7 +1,7 @@
-//! `--add-scram`: SCRAM credentials among the first records of a cluster (KIP-900), with which its
-//! brokers can log in to each other from the start.
+//! Parses `--add-scram`, which puts SCRAM credentials into the bootstrap records of a cluster
+//! (KIP-900). The brokers can then log in to each other from their first start.
 //!
-//! Departure from Kafka: no error repeats the argument, which contains a password.
+//! Unlike in Kafka, no error message repeats the argument, because it contains a password.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU32;
@@ -48,7 +48,7 @@ pub fn record(argument: &str, random: &Random) -> Result<VersionedRecord> {
     })))
 }
 
-/// The argument for a user, with the salted password in place of the password.
+/// Returns an `--add-scram` argument that has the salted password instead of the password.
 pub fn salted_argument(
     mechanism: ScramMechanism,
     user: &str,

@@ -1,11 +1,11 @@
-//! The text of `--initial-controllers`: `id@host:port:directory-id`, separated by commas.
+//! Parses `--initial-controllers`, which is a comma-separated list of `id@host:port:directory-id`.
 
 use anyhow::{Context, Result, ensure};
 use protocol::Uuid;
 use protocol::address::split_leading_host;
 use raft::{Endpoint, KraftVersionRange, ReplicaKey, Voter, VoterSet};
 
-/// Reads voters with an endpoint for the listener of this name.
+/// Parses the voters, and gives each voter one endpoint with the name `listener`.
 pub(super) fn parse(text: &str, listener: &str) -> Result<VoterSet> {
     let mut voters = VoterSet::default();
     for one in text.trim().split(',').filter(|one| !one.is_empty()) {

@@ -1,4 +1,4 @@
-//! The first start of a container, on a disk and a network in memory.
+//! Tests the first start of a container, with an in-memory disk and network.
 
 use config::{Base, Sources};
 use net::transport::memory::{MemoryFaults, MemoryNetwork};
@@ -11,7 +11,6 @@ const BOOTSTRAP: &str = "KAFKA_CONTROLLER_QUORUM_BOOTSTRAP_SERVERS";
 const LISTENERS: (&str, &str) = ("KAFKA_LISTENERS", "PLAINTEXT://:9092,CONTROLLER://:9093");
 const DIRECTORY_ID: &str = "JEXY6aqzQY-32P5TStzaFg";
 
-/// The result of formatting.
 struct Formatted {
     cluster_id: String,
     directory_id: String,
@@ -19,7 +18,7 @@ struct Formatted {
     has_voters: bool,
 }
 
-/// Formats a node on the machine `kafka-0`, which is also known as `alias`. `kafka-1` is another.
+/// Formats a node on the machine `kafka-0`, also known as `alias`. `kafka-1` is another machine.
 async fn format(node_id: i32, variables: &[(&str, &str)]) -> Result<Formatted> {
     let node_id = node_id.to_string();
     let id = [("KAFKA_NODE_ID", node_id.as_str())];

@@ -1,4 +1,4 @@
-//! Preparations for a node, on a disk in memory.
+//! Tests the preparation of a node, with an in-memory disk.
 
 use std::path::PathBuf;
 
@@ -17,7 +17,7 @@ const SYSTEM: OperatingSystem = OperatingSystem {
     canonical_name: |_| Some("kafka-0.kafka.svc".to_owned()),
 };
 
-/// An invocation without a file, with these overrides.
+/// Prepares a node that has no configuration file, with these overrides.
 async fn prepare_with(disk: &Arc<dyn Disk>, overrides: &[&str]) -> Result<Prepared> {
     let arguments = StartArguments {
         overrides: overrides.iter().map(|text| (*text).to_owned()).collect(),
@@ -144,7 +144,7 @@ async fn a_node_that_is_no_controller_does_not_begin_a_cluster() {
     assert_eq!(meta(&disk, "/data").await, None);
 }
 
-/// Checks how a node with this file is told to format its directory, which is empty.
+/// Checks the format command that is suggested to a node with this file and an empty directory.
 async fn check_format_advice(content: &str, expected: &str) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("server.properties");

@@ -1,5 +1,5 @@
-//! The node's copy of the cluster metadata: its feature levels, and what is in use that Klamm does
-//! not serve.
+//! Checks the node's copy of the cluster metadata for feature levels and features that Klamm does
+//! not support.
 
 use config::{BrokerConfig, topic_warnings};
 use context::metadata_records::MetadataLogError;
@@ -19,7 +19,7 @@ pub(super) fn check(config: &BrokerConfig, report: &mut Report) -> Option<Metada
     let area = &mut report.of("metadata");
     match metadata_files::of_directory(&config.node.metadata_log_dir, Contradictions::Fail) {
         Ok(reader) if reader.image().features().metadata_version().is_some() => {
-            // A controller needs no store.
+            // A node that is only a controller needs no object store.
             let lacks_store = config.node.roles.broker && config.remote_store.is_none();
             judge(reader.image(), lacks_store, area);
             return Some(reader.image().clone());

@@ -1,7 +1,7 @@
-//! The configuration file, the JVM options, and the dynamic configuration.
+//! Checks the configuration file, the JVM options, and the dynamic configuration.
 //!
-//! A start stops at the first error. To list them all, the key of each error is left out and the
-//! rest is loaded again.
+//! Loading a configuration stops at the first error. To list all errors, the check removes the key
+//! that caused each error, and loads the remaining keys again.
 
 use std::collections::BTreeMap;
 
@@ -16,7 +16,7 @@ use super::report::{Area, Report};
 
 const AREA: &str = "configuration";
 
-/// Returns the configuration without its refused keys; none if the rest is refused too.
+/// Returns the configuration without its refused keys, or `None` if the rest is refused too.
 pub(super) fn check(sources: &Sources<'_>, report: &mut Report) -> Option<BrokerConfig> {
     check_jvm_options(sources.environment, &mut report.of("JVM options"));
     let area = &mut report.of(AREA);
@@ -49,7 +49,7 @@ pub(super) fn with_dynamic(
     let mut dynamic = DynamicConfig::new(config.clone());
     let mut warnings = Vec::new();
     for (scope, resource) in layers(config.node.id.0) {
-        // The last warnings cover both scopes.
+        // The warnings of the last call cover both scopes.
         warnings = dynamic.replace(scope, image.configs().of(&resource).into_iter().flatten());
     }
     let area = &mut report.of(AREA);
@@ -81,7 +81,7 @@ fn load_remainder(
         let (key, value) = text.split_once('=')?;
         values.insert(key.trim().to_owned(), value.to_owned());
     }
-    // Once a key is left out, an error that names no remaining key may only be the consequence.
+    // After a key has been removed, an error that names no remaining key may be due to the removal.
     let mut may_be_consequence = false;
     loop {
         let count = values.len();
@@ -94,7 +94,7 @@ fn load_remainder(
         let text = properties_text(&values);
         let sources = Sources { base: Base::File(text.as_bytes()), overrides: &[], ..*sources };
         if !is_left_out {
-            // This needs no JAAS file.
+            // Offline loading does not need the JAAS file.
             return BrokerConfig::load_offline(&sources).ok();
         }
         match BrokerConfig::load(&sources) {

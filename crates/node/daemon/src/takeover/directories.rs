@@ -1,4 +1,4 @@
-//! The log directories: whether they are this node's, and whether it can use them.
+//! Checks that the log directories belong to this node, and that the node can use them.
 
 use std::path::Path;
 
@@ -57,7 +57,7 @@ async fn check_one(disk: &dyn Disk, config: &BrokerConfig, path: &Path, area: &m
     ));
 }
 
-/// A node needs the directory of the metadata log, and can do without another.
+/// A node cannot start without its metadata log directory, but can without any other directory.
 fn report_offline(config: &BrokerConfig, path: &Path, reason: &str, area: &mut Area<'_>) {
     let text = format!("{} would be offline: {reason}", path.display());
     match path == config.node.metadata_log_dir {

@@ -1,9 +1,8 @@
-//! `klamm takeover check`: what Klamm would refuse, and do differently, in place of a Kafka node.
-//!
-//! The rules are those of a start; this module runs them and collects the results.
+//! `klamm takeover check`: reports what Klamm would refuse or do differently if it replaced a Kafka
+//! node. The module runs the same checks as a starting node, and collects the results.
 //!
 //! Invariants:
-//! - Files are only read, nothing is locked, and no connection is opened, so Kafka may be running.
+//! - The check only reads files, takes no lock, and opens no connection, so Kafka may be running.
 //! - No finding contains a secret.
 
 mod cluster_metadata;
@@ -49,7 +48,7 @@ const WOULD_NOT_START: u8 = 2;
 /// Runs the command.
 ///
 /// # Errors
-/// When the file cannot be read.
+/// Fails if the file cannot be read.
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some((values, file)) = CONTROL.read_with_operand(call, out)? else {
         return Ok(ExitCode::SUCCESS);
@@ -74,7 +73,7 @@ async fn check(sources: &Sources<'_>) -> Report {
     let Some(config) = configuration::check(sources, &mut report) else {
         return report;
     };
-    // Without a refused key, the configuration no longer says how the node would log in.
+    // If a refused key was removed, the configuration no longer shows how the node would log in.
     let is_complete = report.would_start();
     let disk = disk::for_command();
     directories::check(disk.as_ref(), &config, &mut report).await;
@@ -91,10 +90,10 @@ async fn check(sources: &Sources<'_>) -> Report {
     report
 }
 
-/// The reasons why a node with this configuration would not start with its dynamic settings, or
-/// other nodes would not admit it.
+/// Returns the reasons why a node with this configuration would not start with its dynamic
+/// settings, or why other nodes would reject it.
 pub(super) async fn check_admission(config: &BrokerConfig) -> Vec<String> {
-    // The metadata log may be long, so it is read only if it has a bearing.
+    // The metadata log may be long, so it is read only if the node uses security features.
     if config.authorizer.is_none() && config.security.listeners.is_empty() {
         return Vec::new();
     }

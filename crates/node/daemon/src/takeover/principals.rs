@@ -1,5 +1,5 @@
-//! Whether other nodes would admit this one. They are assumed to have the same authorizer and
-//! listener settings.
+//! Checks whether other nodes would authenticate and authorize this node. The check assumes that
+//! the other nodes have the same authorizer and listener settings.
 
 use std::collections::BTreeSet;
 use std::net::{IpAddr, Ipv4Addr};
@@ -35,7 +35,7 @@ pub(super) fn check(
     };
     let of_controllers = config.listeners.controller_names.first();
     let of_brokers = Some(&config.listeners.inter_broker_name).filter(|_| config.node.roles.broker);
-    // Only super users pass until a controller has loaded the ACLs.
+    // Until a controller has loaded the ACLs, it authorizes only super users.
     let is_among_voters = config.node.roles.controller
         && (config.quorum.voters.len() > 1 || config.quorum.bootstrap_servers.len() > 1);
     for name in of_controllers.into_iter().chain(of_brokers) {
@@ -105,7 +105,7 @@ fn own_principal(
     }
 }
 
-/// The node's address is not known, so any that an ACL names counts.
+/// The node's own address is unknown, so permission from any address in an ACL is enough.
 fn has_cluster_action(policy: &Policy, image: &MetadataImage, principal: &Principal) -> bool {
     let named = image.acls().iter().filter_map(|acl| acl.host.split('/').next()?.parse().ok());
     let hosts: BTreeSet<IpAddr> = named.chain([Ipv4Addr::UNSPECIFIED.into()]).collect_set();

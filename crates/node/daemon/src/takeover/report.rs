@@ -4,14 +4,14 @@ use std::fmt::Display;
 
 use terminal::json_line::Object;
 
-/// The worst first.
+/// The severity of a finding. The most severe variant comes first.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 enum Verdict {
     /// The node would not start, or could not join its cluster.
     Refused,
-    /// It would start, but something is likely to fail.
+    /// The node would start, but something is likely to fail.
     Warning,
-    /// It would start, and behave differently from Kafka.
+    /// The node would start, but would behave differently from Kafka.
     Differs,
     Unchecked,
     Ok,
@@ -26,7 +26,7 @@ struct Finding {
 
 #[derive(Debug, Default)]
 pub(super) struct Report {
-    /// By verdict, and then in the order of the checks.
+    /// Sorted by verdict, and then in the order of the checks.
     findings: Vec<Finding>,
 }
 
@@ -54,7 +54,7 @@ impl Report {
     pub(super) fn text(&self) -> String {
         let lines = self.findings.iter().map(|Finding { verdict, area, message }| {
             let verdict = verdict.name().to_uppercase();
-            // Names from files and from clients must not forge a line or drive the terminal.
+            // A name from a file or a client must not forge a line or control the terminal.
             let message = message.replace(char::is_control, " ");
             format!("{verdict:10}{area}: {message}\n")
         });

@@ -1,4 +1,4 @@
-//! The key stores, trust stores and OAuth key sets of the listeners.
+//! Checks the key stores, trust stores and OAuth key sets of the listeners.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -18,8 +18,8 @@ use super::report::{Area, Report};
 /// The distinguished name of the node's certificate, by listener.
 pub(super) type Subjects = BTreeMap<String, String>;
 
-/// Checks the settings of the file, and the `effective` ones where dynamic values change them: a
-/// start needs both.
+/// Checks the settings of the file, and also the `effective` settings where dynamic values change
+/// them, because a starting node uses both.
 pub(super) async fn check(
     disk: &Arc<dyn Disk>,
     config: &BrokerConfig,
@@ -32,11 +32,12 @@ pub(super) async fn check(
     let changed = changed.filter(|(name, listener)| of_file.get(*name) != Some(listener));
     let mut subjects = Subjects::new();
     for (name, listener) in of_file.iter().chain(changed) {
-        // One at a time, so that an error does not hide those of other listeners.
+        // Each listener is loaded separately, so that its error does not hide the errors of others.
         let listeners = BTreeMap::from([(name.clone(), listener.clone())]);
         let single = SecurityConfig { listeners, ..config.security.clone() };
         match NodeCredentials::load(disk, &single, now).await {
-            // A running node survives these on its open connections, but its successor does not.
+            // A running node keeps its open connections despite these problems, but a new process
+            // could not connect.
             Ok(credentials) if listener.is_outgoing => {
                 credentials.problems.iter().for_each(|it| area.refused(it));
             }
@@ -55,7 +56,7 @@ pub(super) async fn check(
     subjects
 }
 
-/// None if they cannot be used, which is reported already.
+/// Returns `None` if the stores cannot be used. The caller has already reported that error.
 fn read_stores(config: &TlsConfig) -> Option<Stores> {
     let read = |source: &Option<StoreSource>| match source.as_ref().and_then(StoreSource::path) {
         Some(path) => fs::read(path).ok().map(Secret::new),

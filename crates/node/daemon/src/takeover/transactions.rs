@@ -1,7 +1,8 @@
-//! Transactions whose markers Kafka has skipped, or would skip, because a partition has no leader.
+//! Finds transactions whose markers Kafka has skipped, or would skip, because a partition has no
+//! leader.
 //!
-//! The decisions come from this node's replicas of `__transaction_state`. Open transactions come
-//! from the producer snapshots, which are current only after a clean shutdown.
+//! The commit and abort decisions come from this node's replicas of `__transaction_state`. Open
+//! transactions come from the producer snapshots, which are current only after a clean shutdown.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs;

@@ -1,4 +1,5 @@
-//! The timers and records of the automatic balancer, which survive a change of the watcher. Pure.
+//! The timers and records of the automatic balancer, which survive a change of the watcher. This
+//! module does no I/O.
 //!
 //! Invariant: all times are on the ledger's own clock, which advances only while a broker watches.
 //! Neither an outage of the whole cluster nor a jump of the wall clock can therefore end a wait.
@@ -12,7 +13,7 @@ use serde::{Deserialize, Serialize};
 use crate::Survey;
 
 pub(super) const DAY_MS: u64 = 86_400_000;
-/// The most partitions that are held one by one, so that the ledger fits in a record.
+/// The most partitions that are held individually, so that the ledger fits in a record.
 const HELD_COUNT_MAX: usize = 10_000;
 /// If more than this percentage of the brokers is down, the cause is probably not the brokers.
 const DOWN_PERCENT_MAX: usize = 40;
@@ -28,7 +29,7 @@ pub(crate) struct Ledger {
     /// The start of the current day's budget, and the bytes that the goals have copied since.
     budget_start_ms: u64,
     pub(super) spent_bytes: u64,
-    /// The partitions that have moved in the last day, by topic. Each has the end of its hold.
+    /// The partitions that have moved in the last day, by topic, each with the end of its hold.
     held: BTreeMap<String, BTreeMap<i32, (u64, Mover)>>,
     /// The time until which all partitions count as moved.
     all_held_until_ms: u64,
@@ -54,7 +55,7 @@ impl Ledger {
     pub(super) fn advance(&mut self, survey: &Survey, elapsed_ms: u64) -> bool {
         self.now_ms += elapsed_ms;
         let registered = survey.cluster.brokers.iter().map(|broker| broker.id).collect_set();
-        // A broker that is down and empty has been dealt with, and does not count.
+        // A broker that is down and has no replicas needs no healing, so it does not count.
         let used = with_replicas(survey);
         let down = registered.iter().filter(|id| used.contains(id) && !survey.running.contains(id));
         let down = down.copied().collect_set();

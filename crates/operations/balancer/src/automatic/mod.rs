@@ -2,7 +2,7 @@
 //!
 //! Every broker takes part in the election of the executor while an order is open. The running
 //! broker with the lowest id also *watches* the cluster: that broker surveys the cluster at
-//! intervals, asks the pure `policy` what to do, and stores the answer as an order.
+//! intervals, passes each survey to the pure `policy`, and stores the decision as an order.
 //!
 //! Invariant: in the modes `off` and `advise`, a broker creates no topic and joins no group until
 //! an operator gives an order.
@@ -29,7 +29,7 @@ use watcher::Watcher;
 
 pub use service::serve;
 
-/// The time between two looks at the broker's own state, which cost no request.
+/// The time between two checks of the broker's own state, which need no request.
 pub const TICK: Duration = Duration::from_secs(1);
 /// The default of the failure threshold. The other waiting times scale with a lower threshold.
 const BASE_TIME_MAX: Duration = Duration::from_secs(900);
@@ -71,7 +71,7 @@ pub struct View {
 pub struct Status {
     /// The reasons why the balancer cannot do its work.
     pub problems: Vec<String>,
-    /// The moves that the mode does not allow.
+    /// A recommendation of moves that the mode does not allow the balancer to make itself.
     pub advice: Option<String>,
     pub pending_count: usize,
     pub pending_bytes: u64,
@@ -123,7 +123,7 @@ impl View {
 /// when the balancer's topic was deleted.
 ///
 /// # Errors
-/// When the client cannot log in or lacks a permission.
+/// Fails if the client cannot log in or lacks a permission.
 pub async fn run(cluster: &Administration, host: &dyn Host) -> Result<()> {
     let until_changed = async {
         let mut known_id = None;
@@ -148,7 +148,7 @@ pub async fn run(cluster: &Administration, host: &dyn Host) -> Result<()> {
 }
 
 /// Runs an executor whenever an order is open, or this broker's throttle has not been restored.
-/// Returns only the errors that would repeat.
+/// Returns only an error that a retry would not fix.
 async fn execute(cluster: &Administration, store: &SharedStore, host: &dyn Host) -> Result<()> {
     let id = host.view().broker_id;
     let is_done =

@@ -1,8 +1,9 @@
-//! The two partitions that an executor needs: the balancer's own, and its group's. Pure.
+//! Identifies the two partitions that an executor needs: the partition of the balancer's topic, and
+//! the `__consumer_offsets` partition of the balancer's group. This module does no I/O.
 //!
 //! Invariant: healing these partitions never depends on a write to them. The watcher therefore
-//! starts their reassignments itself, and a stored step does not hold them, because no executor
-//! may be able to end that step.
+//! starts their reassignments itself. A stored step does not hold these partitions, because it is
+//! possible that no executor can end that step.
 
 use balance::{Cluster, DirectoryState, Replica, ReplicaState};
 use protocol::Collect;

@@ -1,4 +1,4 @@
-//! Decides which moves the balancer makes without an operator. Pure.
+//! Decides which moves the balancer makes without an operator. This module does no I/O.
 //!
 //! Healing begins as soon as a replica counts as lost. The other rules wait until a violation has
 //! lasted, and the goals also wait for a calm cluster.
@@ -42,9 +42,9 @@ pub(super) struct Policy {
     uneven_since_ms: Option<u64>,
     /// True from the start of balancing until the cluster is even.
     is_balancing: bool,
-    /// The time of the next plan for the rules and goals, which costs more than a survey.
+    /// The time of the next plan for the rules and goals. Such a plan costs more than a survey.
     next_plan_ms: u64,
-    /// The brokers that get no replicas, and the time until which that holds.
+    /// The brokers that get no new replicas, each with the time at which that restriction ends.
     avoided: BTreeMap<i32, u64>,
     /// The id of the last automatic order whose end has been noted.
     noted_order: String,
@@ -113,7 +113,7 @@ impl Policy {
             Vec::new()
         };
         if !moves.is_empty() && acts && !state.is_paused {
-            // The waiting steps were planned again, so that the least replicated partitions stay
+            // The new plan replaces the waiting steps, so the least replicated partitions stay
             // first.
             steps.retain(|step| situation.has_started(step));
             steps.extend(moves.iter().map(|planned| situation.step(planned)));
@@ -255,8 +255,8 @@ impl Policy {
         let plan = situation.plan(Scope::Rules, None);
         let full_disks = plan.shortfalls.iter().filter(|it| it.reason == Reason::FullDisk);
         self.shortfalls = full_disks.map(ToString::to_string).collect();
-        let moves = self.permitted(plan, |it| {
-            matches!(it.reason, Reason::Racks | Reason::Drain | Reason::FullDisk)
+        let moves = self.permitted(plan, |planned| {
+            matches!(planned.reason, Reason::Racks | Reason::Drain | Reason::FullDisk)
         });
         self.violated_since_ms = self.since(self.violated_since_ms, !moves.is_empty());
         if self.has_lasted(self.violated_since_ms, settings.settling_time()) {
@@ -328,8 +328,8 @@ impl Policy {
     }
 }
 
-/// Returns true if the new brokers gain a replica, or else a leader. They never lose a replica, so
-/// filling ends.
+/// Returns true if a move gives the new brokers a replica, or else a leadership. Such a move never
+/// takes a replica from a new broker, so the filling eventually ends.
 fn fills(planned: &Move, new: &BTreeSet<i32>) -> bool {
     let is_new = |id: Option<i32>| id.is_some_and(|id| new.contains(&id));
     let to = planned.brokers();

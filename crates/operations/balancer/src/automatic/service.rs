@@ -30,7 +30,7 @@ pub fn serve(
         thread::sleep(TICK);
         let view = host.view();
         let is_needed = view.topic_id.is_some() || view.settings.mode >= Mode::Heal;
-        let pause = match (is_needed, has_failed) {
+        let delay = match (is_needed, has_failed) {
             (true, false) => Duration::ZERO,
             (true, true) => BACKOFF,
             // Advice is not urgent, and a cluster that has just started needs none.
@@ -39,7 +39,7 @@ pub fn serve(
         };
         if !view.has_work() {
             host.publish(&Status::default());
-        } else if idle_since.elapsed() >= pause {
+        } else if idle_since.elapsed() >= delay {
             let failure = work(host, connect).err().map(|error| without_classes(&error));
             failure.iter().for_each(|failure| report(host, failure, is_needed && has_failed));
             (idle_since, has_failed) = (Instant::now(), failure.is_some());

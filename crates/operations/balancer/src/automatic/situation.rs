@@ -1,4 +1,4 @@
-//! The input of one decision of the policy, and the questions that the policy asks about it. Pure.
+//! The input of one decision of the policy, and the queries on that input. This module does no I/O.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -105,8 +105,9 @@ impl Situation<'_> {
         let is_sound = |partition: &Partition| {
             let is_moving = partition.hold == Hold::All;
             let mut replicas = partition.replicas.iter();
-            replicas.all(|it| {
-                live.contains(&it.broker) && (it.state == ReplicaState::InSync || is_moving)
+            replicas.all(|replica| {
+                live.contains(&replica.broker)
+                    && (replica.state == ReplicaState::InSync || is_moving)
             })
         };
         let own = self.state.automatic_steps().iter().map(Step::name).collect_set();

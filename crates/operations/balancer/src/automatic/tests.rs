@@ -1,4 +1,4 @@
-//! The policy on a model of a cluster, in which each order is complete before the next survey.
+//! Tests the policy on a model of a cluster, in which each order completes before the next survey.
 
 use balance::{BrokerState, DirectoryState, Replica, ReplicaState};
 use client::admin::Reassignment;
@@ -381,7 +381,7 @@ fn a_week_with_daily_peaks_and_rolling_restarts_copies_nothing_after_the_first_d
     let mut copies = [0; 7];
     for hour in 0..7 * 24 {
         for partition in model.partitions() {
-            // Each partition has half as much load again during its own six hours of the day.
+            // Each partition has 50% more load during its own six hours of the day.
             let factor = if (hour as i32 + partition.index * 7) % 24 < 6 { 15 } else { 10 };
             partition.size_bytes = Some(GIB / 10 * factor);
             partition.written_bytes_per_second = Some(factor << 16);

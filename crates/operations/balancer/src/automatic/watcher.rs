@@ -35,13 +35,13 @@ pub(super) struct Watcher<'a> {
     failing_since: Option<Instant>,
     /// The samples of yesterday and today. A rate over a whole day hides the daily peaks.
     baselines: VecDeque<Samples>,
-    /// The copied bytes and the end of the last step, and the time since which both are unchanged.
+    /// The copied bytes and the last step's end time, and the time since which both are unchanged.
     seen: Option<((u64, Option<i64>), Instant)>,
     status: Status,
 }
 
 impl<'a> Watcher<'a> {
-    /// Watches whenever the broker is the watcher. Returns only the errors that would repeat.
+    /// Watches while the broker is the watcher. Returns only an error that a retry would not fix.
     pub(super) async fn run(
         cluster: &'a Administration,
         store: &'a SharedStore,

@@ -19,14 +19,14 @@ use crate::Survey;
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Proposal {
     pub targets: BTreeMap<TopicPartition, Vec<i32>>,
-    /// Partitions without a replica on a running broker, from which a new one could copy.
+    /// The partitions that no running broker has, so that a new replica has nothing to copy.
     pub sourceless: Vec<TopicPartition>,
 }
 
-/// The moves that empty these brokers.
+/// Returns the moves that empty these brokers.
 ///
 /// # Errors
-/// When too few brokers remain, or the cluster rejects a request.
+/// Fails if too few brokers remain, or the cluster rejects a request.
 pub async fn proposal(cluster: &Administration, brokers: &[i32]) -> Result<Proposal> {
     propose(Survey::of_all(cluster).await?, brokers)
 }

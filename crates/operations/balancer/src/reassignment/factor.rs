@@ -1,7 +1,7 @@
 //! Proposes the moves that change the replication factor of topics.
 //!
-//! Invariant: a partition keeps the replicas that it has, or the first of them if it has too many.
-//! Replicas on brokers that were removed from the cluster are replaced.
+//! Invariant: a partition keeps its replicas, or its first replicas if it has too many. Only
+//! replicas on brokers that were removed from the cluster are replaced.
 
 use std::collections::BTreeMap;
 use std::io::Write;
@@ -16,11 +16,12 @@ use terminal::measures::join;
 use super::{for_each_partition, replacements, replicas};
 use crate::Survey;
 
-/// The new replicas of the partitions of these topics, or of all, that do not have `count`.
-/// Partitions that have lost all replicas are reported to `out`.
+/// Returns new replicas for the partitions that do not have `count` replicas. An empty `topics`
+/// selects all topics. Partitions that have lost all their replicas are reported to `out`.
 ///
 /// # Errors
-/// When there are too few brokers, one with replicas is down, or the cluster rejects a request.
+/// Fails if there are too few brokers, a broker with replicas is down, or the cluster rejects a
+/// request.
 pub async fn proposal(
     cluster: &Administration,
     topics: &[String],
@@ -31,7 +32,7 @@ pub async fn proposal(
         replicas::of_topics(cluster, &topics.iter().collect_set()).await?;
     }
     let Survey { mut cluster, running, .. } = Survey::of_all(cluster).await?;
-    // A broker that only this client cannot reach is not away.
+    // A broker that is unreachable only for this client does not count as down.
     for broker in cluster.brokers.iter_mut().filter(|broker| running.contains(&broker.id)) {
         broker.state = BrokerState::Live;
     }

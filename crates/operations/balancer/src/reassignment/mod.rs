@@ -1,4 +1,5 @@
-//! Reassignments of partitions: the present replicas, proposals for new ones, and throttles.
+//! Supports partition reassignments: reads the current replicas, proposes new replicas, and sets
+//! throttles.
 
 pub mod drain;
 pub mod factor;
@@ -28,9 +29,8 @@ fn for_each_partition(
     }
 }
 
-/// Returns the new replicas of the partitions that lack a replica or must leave a broker, and what
-/// keeps any of them from moving. The moves may fill a disk, because the operator has asked for
-/// them.
+/// Returns the new replicas of the partitions that lack a replica or must leave a broker, and the
+/// obstacles to any such move. The moves may fill a disk, because the operator has requested them.
 fn replacements(cluster: Cluster) -> (BTreeMap<TopicPartition, Vec<i32>>, Vec<Shortfall>) {
     let (scope, disk_limit) = (Scope::Replacements, 1.0);
     let settings =

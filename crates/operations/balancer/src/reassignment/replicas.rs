@@ -1,4 +1,4 @@
-//! The present replicas of partitions.
+//! Reads the current replicas of partitions.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +10,10 @@ use protocol::Collect;
 
 const UNKNOWN: &str = "UnknownTopicOrPartitionException";
 
-/// The brokers of the partitions of those topics that exist, the preferred leader first.
+/// Returns the replicas of each partition, with the preferred leader first. Skips unknown topics.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects the request.
 pub async fn current(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
@@ -33,16 +33,16 @@ pub async fn current(
     Ok(replicas)
 }
 
-/// The brokers of the partitions of topics that must exist.
+/// Returns the replicas of each partition of these topics.
 ///
 /// # Errors
-/// When one does not.
+/// Fails if a topic does not exist, or the cluster rejects the request.
 pub async fn of_topics(
     cluster: &Administration,
     topics: &BTreeSet<&String>,
 ) -> Result<BTreeMap<TopicPartition, Vec<i32>>> {
     let replicas = current(cluster, topics).await?;
-    // A topic has one partition at least.
+    // Every topic has at least one partition, so a topic without an entry does not exist.
     let found: BTreeSet<&String> = replicas.keys().map(|it| &it.topic).collect_set();
     match topics.difference(&found).next() {
         None => Ok(replicas),
@@ -50,10 +50,10 @@ pub async fn of_topics(
     }
 }
 
-/// The brokers of these partitions, which must exist.
+/// Returns the replicas of these partitions.
 ///
 /// # Errors
-/// When one does not.
+/// Fails if a partition does not exist, or the cluster rejects the request.
 pub async fn of_partitions<'a>(
     cluster: &Administration,
     partitions: impl Iterator<Item = &'a TopicPartition> + Clone,

@@ -1,7 +1,8 @@
-//! Limits for the rate of moves, as configurations of brokers and topics.
+//! Sets and removes the throttles of reassignments, which are broker and topic configurations.
 //!
-//! A broker has rates, and a topic says for which replicas they hold: at leaders for those that are
-//! read from, at followers for those that are new.
+//! A broker's configuration has the rates, and a topic's configuration lists the throttled
+//! replicas. The leader throttle applies to the source replicas, and the follower throttle to the
+//! new replicas.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
@@ -22,13 +23,13 @@ struct Move {
     destinations: BTreeSet<i32>,
 }
 
-/// Limits moves between brokers, present and new ones.
+/// Throttles the moves between brokers, including the reassignments that are already in flight.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub async fn limit_brokers(
     cluster: &Administration,
-    (under_way, current): (
+    (in_flight, current): (
         &BTreeMap<TopicPartition, Reassignment>,
         &BTreeMap<TopicPartition, Vec<i32>>,
     ),
@@ -36,7 +37,7 @@ pub async fn limit_brokers(
     bytes_per_second: i64,
     out: &mut (impl Write + ?Sized),
 ) -> Result<()> {
-    let moves = moves(under_way, current, targets);
+    let moves = moves(in_flight, current, targets);
     cluster.configure(throttled_topics(&moves)).await?;
     let brokers = moves.values();
     let brokers = brokers.flat_map(|each| each.sources.iter().chain(&each.destinations));
@@ -51,10 +52,10 @@ pub async fn limit_brokers(
     Ok(())
 }
 
-/// Limits moves between the log directories of these brokers.
+/// Throttles the moves between the log directories of these brokers.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub async fn limit_directories(
     cluster: &Administration,
     brokers: BTreeSet<i32>,
@@ -76,16 +77,16 @@ pub async fn limit_directories(
 /// throttles all its replicas (`*`) was not configured by a reassignment, and keeps that setting.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub async fn clear_all(cluster: &Administration, out: &mut (impl Write + ?Sized)) -> Result<()> {
     let throttled = topics(cluster).await?;
     clear(cluster, cluster.node_ids().await?, throttled.iter().collect_set(), out).await
 }
 
-/// The topics that list throttled replicas.
+/// Returns the topics that list throttled replicas.
 ///
 /// # Errors
-/// When the cluster rejects a request.
+/// Fails if the cluster rejects a request.
 pub async fn topics(cluster: &Administration) -> Result<Vec<String>> {
     let lists_replicas = |entry: &ConfigEntry| {
         [LEADER_REPLICAS, FOLLOWER_REPLICAS].contains(&entry.name.as_str())
@@ -94,11 +95,12 @@ pub async fn topics(cluster: &Administration) -> Result<Vec<String>> {
     cluster.topics_configured(|entries| entries.iter().any(lists_replicas)).await
 }
 
-/// Removes the limits of those brokers that respond, and of the topics. Limits that others have set
-/// cannot be told apart. Those of a broker are without effect when no topic has any.
+/// Removes the throttles of these topics, and of those `brokers` that respond. Throttles that
+/// others have set look the same, and are removed too. A rate that remains on a broker has no
+/// effect while no topic lists throttled replicas.
 ///
 /// # Errors
-/// When the cluster refuses.
+/// Fails if the cluster rejects a request.
 pub async fn clear(
     cluster: &Administration,
     brokers: BTreeSet<i32>,
@@ -133,11 +135,11 @@ pub async fn clear(
 }
 
 fn moves(
-    under_way: &BTreeMap<TopicPartition, Reassignment>,
+    in_flight: &BTreeMap<TopicPartition, Reassignment>,
     current: &BTreeMap<TopicPartition, Vec<i32>>,
     targets: &BTreeMap<TopicPartition, Vec<i32>>,
 ) -> BTreeMap<TopicPartition, Move> {
-    let under_way = under_way.iter().map(|(partition, reassignment)| {
+    let in_flight = in_flight.iter().map(|(partition, reassignment)| {
         let destinations: BTreeSet<i32> = reassignment.adding.iter().copied().collect_set();
         let replicas = reassignment.replicas.iter().copied();
         let sources = replicas.filter(|broker| !destinations.contains(broker));
@@ -145,10 +147,10 @@ fn moves(
         let of_partition = Move { sources, destinations };
         (partition.clone(), of_partition)
     });
-    let mut moves: BTreeMap<TopicPartition, Move> = under_way.collect_map();
+    let mut moves: BTreeMap<TopicPartition, Move> = in_flight.collect_map();
     for (partition, replicas) in targets {
         let sources = match moves.get(partition) {
-            Some(under_way) => under_way.sources.clone(),
+            Some(in_flight) => in_flight.sources.clone(),
             None => current.get(partition).into_iter().flatten().copied().collect_set(),
         };
         let new = replicas.iter().copied();
@@ -159,7 +161,7 @@ fn moves(
     moves
 }
 
-/// The throttled replicas of each topic, as `partition:broker`, in the order of these texts.
+/// Returns the changes that list the throttled replicas as sorted `partition:broker` strings.
 fn throttled_topics(
     moves: &BTreeMap<TopicPartition, Move>,
 ) -> Vec<(ConfigResource, Vec<ConfigOp>)> {
@@ -190,14 +192,14 @@ mod tests {
     #[test]
     fn replicas_are_throttled_where_they_are_read_and_where_they_are_new() {
         let partition = |id| TopicPartition::new("t", id);
-        // Partition 10 moves from 1 and 2 to 3 already, and is to go to 4 instead.
-        let under_way = BTreeMap::from([(
+        // Partition 10 is already moving from brokers 1 and 2 to 3, and now gets the target 4.
+        let in_flight = BTreeMap::from([(
             partition(10),
             Reassignment { replicas: vec![3, 1, 2], adding: vec![3], removing: vec![1, 2] },
         )]);
         let current = BTreeMap::from([(partition(2), vec![1, 2]), (partition(10), vec![3, 1, 2])]);
         let targets = BTreeMap::from([(partition(2), vec![2, 3]), (partition(10), vec![4])]);
-        let topics = throttled_topics(&moves(&under_way, &current, &targets));
+        let topics = throttled_topics(&moves(&in_flight, &current, &targets));
         let expected = vec![
             ConfigOp::set(LEADER_REPLICAS, "10:1,10:2,2:1,2:2"),
             ConfigOp::set(FOLLOWER_REPLICAS, "10:4,2:3"),
