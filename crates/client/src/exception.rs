@@ -1,7 +1,5 @@
-//! Failures as Kafka's Java clients call them: the class of the exception and its message. Tools
-//! print both, and scripts look for them.
-//!
-//! Not the job of this module: where and how it is printed.
+//! Translates a failure into the exception class and the message that Kafka's Java clients report.
+//! The command-line tools print both, because scripts search the output for them.
 
 use std::fmt;
 use std::time::Duration;
@@ -22,7 +20,7 @@ pub struct Exception {
 }
 
 impl Exception {
-    /// The exception for an error code other than 0, with what was said with it.
+    /// The exception for an error code other than 0, with the error message of the response.
     pub fn of_code(code: i16, message: Option<&str>) -> Self {
         let message = message.filter(|message| !message.is_empty());
         let class = class_of(code);

@@ -1,4 +1,4 @@
-//! Concurrent requests without a task for each.
+//! Runs several requests concurrently without spawning a task for each request.
 
 use std::future::poll_fn;
 use std::task::Poll;

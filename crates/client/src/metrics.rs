@@ -1,6 +1,4 @@
 //! The metrics of clients under the names that Kafka's clients give them.
-//!
-//! Not the job of this module: measuring.
 
 /// A metric with its value.
 #[derive(Debug, Clone, PartialEq)]

@@ -1,10 +1,11 @@
-//! Single requests to chosen nodes, each with a short timeout: for tools that report a broker that
-//! is down instead of waiting for it. Only a lost connection is retried, once.
+//! Sends single requests to specific nodes with a short timeout, so that a tool can report a broker
+//! as down instead of waiting for it. A request is retried only after a lost connection, and only
+//! once.
 //!
 //! Invariants:
 //! - A request ends within the timeout, connection setup included.
-//! - A request that waits for the controller never delays one that the broker serves itself, and a
-//!   request that has timed out delays no later one.
+//! - A request that waits for the controller never delays a request that the broker serves itself.
+//!   A request that has timed out does not delay later requests.
 
 use std::time::Duration;
 

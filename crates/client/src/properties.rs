@@ -1,9 +1,8 @@
-//! The properties that a client is configured with, by the names of Kafka's Java clients.
+//! The properties that configure a client, with the same names as in Kafka's Java clients. Each
+//! client's settings define which names exist and what their values mean.
 //!
-//! Not the job of this module: which names there are, and what their values do.
-//!
-//! Invariant: values are not printed, not even by `Debug`; only a refused one that is no secret
-//! is, by [`PropertyError::Invalid`].
+//! Invariant: values are never printed, not even by `Debug`. The only exception is
+//! [`PropertyError::Invalid`], which prints a rejected value and must not be used for secrets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -63,7 +62,7 @@ pub enum PropertyError {
     /// None of the names in `bootstrap.servers` leads to an address.
     #[error("No resolvable bootstrap urls given in bootstrap.servers")]
     Unresolvable,
-    /// The property asks for something that is not done here.
+    /// The property enables a feature that this client does not support.
     #[error("{name} is not supported: {reason}")]
     Unsupported {
         /// Its name.

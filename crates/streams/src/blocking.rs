@@ -1,6 +1,6 @@
 //! Runs jobs that may block: code of the application, and writes to local stores.
 //!
-//! Invariant: a job runs even if its handle is dropped, and its panic becomes an error.
+//! Invariant: a job runs even if its handle is dropped, and a panic in a job becomes an error.
 
 use std::fmt;
 use std::pin::pin;

@@ -1,9 +1,10 @@
-//! The records that topics do not accept: by `max.request.size`, and as learned from rejections.
-//! Pure.
+//! Predicts which records a topic will reject, from `max.request.size` and from rules that are
+//! learned from earlier rejections. This module does no I/O.
 //!
-//! A rejected changelog record cannot be skipped, because its store has changed, and a rejected
-//! record of a transaction dooms the transaction. The tasks therefore restart from their last
-//! commit, and refuse the record before it has an effect. An error handler then decides.
+//! A rejected changelog record cannot be skipped, because its store has already changed. A rejected
+//! record in a transaction forces an abort. In both cases, the tasks therefore restart from their
+//! last commit, and a new rule refuses the record before it has any effect. An error handler then
+//! decides whether the record is skipped.
 //!
 //! Invariants:
 //! - A rule expires, because a topic's configuration can change, and a timestamp in the future

@@ -1,7 +1,8 @@
 //! The rules of `topology.optimization`, which change the internal topics of an application.
 //!
-//! As in Java, the key alone optimizes nothing: the builder has to be given the rules. A
-//! configuration that contradicts the topology is refused, because the group would not notice.
+//! As in Java, the configuration key alone optimizes nothing: the application must pass the rules
+//! to the builder. A configuration that contradicts the topology is rejected, because the group
+//! would not detect the mismatch.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! The instances that have a store or a key, computed from the host maps of an assignment. Pure.
+//! Computes from the host maps of an assignment which instances have a store or a key, without I/O.
 //!
 //! Java counts only the partitions in the host maps, so it computes wrong partitions while an
 //! instance has no `application.server`. Here the topic metadata counts too.

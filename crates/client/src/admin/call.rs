@@ -1,6 +1,5 @@
-//! The rules of a call: where its items are sent, and which failures are retried.
-//!
-//! Not the job of this module: I/O and time.
+//! Decides where the items of an admin call are sent, and which failures are retried. This module
+//! does no I/O and reads no clock; `retry` sends the requests.
 
 use std::collections::BTreeMap;
 

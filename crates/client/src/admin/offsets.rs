@@ -1,4 +1,4 @@
-//! Offsets: those of partitions, and those that groups have committed.
+//! Admin calls for the offsets of partitions, and for the offsets that groups have committed.
 
 use std::collections::BTreeMap;
 

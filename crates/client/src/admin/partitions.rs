@@ -1,4 +1,4 @@
-//! Partitions as the items of a call: routed to their leaders, and matched with their results.
+//! Routes the partitions of an admin call to their leaders, and matches them with their results.
 
 use std::collections::BTreeMap;
 

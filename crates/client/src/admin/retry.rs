@@ -1,10 +1,10 @@
 //! The retry loop of all calls. Each round resolves the routes of the pending items, sends one
 //! request to each node concurrently, and keeps the items whose failure is retriable.
 //!
-//! The loop knows items by their indexes only, so that it is compiled once. The free functions
-//! are compiled once for each type of outcome, instead of once for each call.
+//! The loop refers to items only by their indexes, so it is not generic and is compiled once. The
+//! free functions are compiled once for each type of outcome, instead of once for each call.
 //!
-//! Invariant: every item gets exactly one outcome, whatever the responses list.
+//! Invariant: every item gets exactly one outcome, even if a response omits or repeats the item.
 
 use std::collections::BTreeMap;
 use std::sync::{Mutex, PoisonError};

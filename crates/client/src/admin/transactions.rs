@@ -1,7 +1,6 @@
-//! Transactions as administrators see them (KIP-664): their coordinators, the producers of a
-//! partition, and the abort of those that hang. Errors have the messages of Kafka's Java client.
-//!
-//! Not the job of this module: deciding which transactions hang.
+//! Lists and describes transactions and the producers of a partition, and aborts transactions that
+//! hang (KIP-664). The caller decides which transactions hang. Errors have the same messages as in
+//! Kafka's Java client.
 
 use std::fmt;
 

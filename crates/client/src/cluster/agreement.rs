@@ -1,5 +1,5 @@
-//! Decides from the Metadata responses of several brokers whether a topic id is current. A pure
-//! core.
+//! Decides from the Metadata responses of several brokers whether a topic id is current. This
+//! module does no I/O.
 //!
 //! Topic ids have no order, and a broker that is cut off from the controller keeps reporting the id
 //! of a deleted topic. Once that broker is fenced, the other brokers no longer list it. A broker is

@@ -1,11 +1,11 @@
-//! Confirms an unexpected topic id with all brokers, before a caller concludes that the topic was
-//! recreated; the leader of a partition with its followers; and the loss of a partition with all
-//! brokers.
+//! Checks metadata with several brokers, because a broker that is cut off from the controller
+//! reports stale metadata. All brokers are queried before a caller concludes that a topic was
+//! recreated or that a partition is lost. The leader of a partition is checked with its followers.
 //!
-//! Not the job of this module: the decision (`agreement`), and retries.
+//! `agreement` decides whether the responses confirm a topic id. The caller handles retries.
 //!
 //! Invariants:
-//! - Ids that are as expected cost no request beyond the refresh.
+//! - If all topic ids are as expected, no request is sent beyond the refresh itself.
 //! - Only the returned snapshot is confirmed. Any other refresh may put a stale id into the cache.
 
 use std::collections::{BTreeMap, BTreeSet};

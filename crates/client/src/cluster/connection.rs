@@ -1,7 +1,8 @@
 //! A connection to one node: version negotiation, timeouts, throttling and the idle timeout.
 //!
-//! Invariant: a request that times out or is canceled retires the connection, because later
-//! responses would wait behind its own. Requests in flight continue, and the pool reconnects.
+//! Invariant: if a request times out or is canceled, the connection is *retired*, because later
+//! responses would wait behind the abandoned response. Requests that are already in flight
+//! continue, and the pool opens a new connection for further requests.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,7 +1,7 @@
 //! The requests that discover nodes, topics and coordinators.
 //!
-//! Invariant: one refresh runs at a time. Callers that arrive meanwhile share the next request of
-//! their scope, so at most three requests wait, however many callers there are.
+//! Invariant: only one metadata refresh runs at a time. Callers that arrive during a refresh share
+//! the next request of their scope. There are three scopes, so at most three requests wait.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::sync::Arc;

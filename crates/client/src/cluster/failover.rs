@@ -1,11 +1,11 @@
-//! Requests that any node can serve: the order in which nodes are tried, and the race among them.
+//! Sends a request that any node can serve to one node after another, until an attempt succeeds.
 //!
-//! The order is: the node that responded last, the other known nodes from a random one on, and then
-//! the bootstrap addresses, in case all nodes have moved (KIP-899).
+//! The node that responded last is tried first. The other known nodes follow, starting at a random
+//! node. The bootstrap addresses come last, in case all nodes have moved (KIP-899).
 //!
 //! Invariants:
-//! - A failure starts the next attempt at once. Silence starts it after a delay, while the earlier
-//!   attempts continue.
+//! - If an attempt fails, the next attempt starts at once, unless authentication has failed. If a
+//!   node is slow, the next attempt starts after a delay, while the earlier attempts continue.
 //! - A node is preferred only for [`PREFERENCE`], because it may be cut off from the controller and
 //!   keep serving stale metadata.
 

@@ -1,8 +1,8 @@
-//! The cached metadata of a cluster: a pure core that merges responses and leader hints.
+//! The cached metadata of a cluster, which is merged from responses and leader hints without I/O.
 //!
 //! Invariants:
-//! - The leader epoch of a partition never decreases, and a topic never loses partitions, unless
-//!   the topic id changes. A broker may lag behind the one that responded before.
+//! - A response may come from a broker that lags behind the cache. Unless the topic id changes, the
+//!   leader epoch of a partition therefore never decreases, and a topic never loses partitions.
 //! - A malformed response changes nothing.
 //! - The cost of an update is proportional to the response, not to the cache; snapshots share
 //!   their maps.

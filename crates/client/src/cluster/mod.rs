@@ -1,12 +1,12 @@
 //! The connection to a cluster that producers, consumers and the admin client share: bootstrap,
 //! cached metadata, coordinators, and connections to nodes.
 //!
-//! Not the job of this module: retrying requests. A call tries each suitable node at most once.
+//! A call tries each suitable node at most once. Further retries are up to the caller.
 //!
 //! Invariants:
 //! - Every future is cancel safe. An attempt to connect and a metadata refresh continue when their
 //!   caller is dropped, so a caller with a short timeout finds the result when it retries.
-//! - An unresponsive node delays a request that any node can serve only briefly.
+//! - If any node can serve a request, an unresponsive node delays that request only briefly.
 //! - Metadata is refreshed only on demand. Only the optional check in `advertised` sends a request
 //!   in the background.
 

@@ -1,7 +1,7 @@
-//! TLS and SASL from the properties, and from the files that they name.
+//! Reads the TLS and SASL settings from the properties, and from the files that they name.
 //!
-//! Invariant: a property that would change what is trusted or who is authenticated, and that is not
-//! implemented, is rejected by name. A connection is never less secure than configured.
+//! Invariant: a connection is never less secure than configured. If an unsupported property would
+//! change what is trusted or who is authenticated, an error therefore names that property.
 
 use std::fs::File;
 use std::io::{self, Read};

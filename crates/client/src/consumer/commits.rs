@@ -1,6 +1,5 @@
-//! The consumer's methods for committed offsets, and its periodic automatic commit.
-//!
-//! Not the job of this module: retries and the order of commits (`committer`).
+//! The consumer's methods for committed offsets, and its periodic automatic commit. `committer`
+//! orders and retries the commits.
 
 use std::collections::BTreeMap;
 

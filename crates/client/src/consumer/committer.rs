@@ -3,8 +3,9 @@
 //! Invariants:
 //! - Commits are sent one at a time and in order, on a connection that the member does not use, so
 //!   they never wait behind a JoinGroup request.
-//! - A commit is repeated in a later generation only while its caller waits and still owns all its
-//!   partitions. No assignment is applied meanwhile, so no other member has read them.
+//! - A commit is retried in a later generation only while its caller still waits and owns all the
+//!   partitions. The consumer applies no assignment during that wait, so no other member can have
+//!   read those partitions.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};

@@ -1,6 +1,4 @@
-//! The application's callbacks for changes of the assignment.
-//!
-//! Not the job of this module: when they are called (`rebalance`).
+//! The application's callbacks for changes of the assignment. `rebalance` calls them.
 
 use std::collections::BTreeMap;
 
@@ -56,7 +54,7 @@ pub trait RebalanceListener: Send + 'static {
         async { Ok(()) }
     }
 
-    /// These partitions, at least one, are about to be given up. The consumer still owns them, so
+    /// These partitions, at least one, are about to be revoked. The consumer still owns them, so
     /// this is the place to commit.
     fn on_revoked(&mut self, rebalance: &mut Rebalance) -> impl Future<Output = Result<()>> + Send {
         let _ = rebalance;

@@ -1,6 +1,6 @@
 //! Counters of a consumer, and their names in Kafka's consumer.
 //!
-//! Metrics that only Kafka's has are left out.
+//! Metrics that exist only in Kafka's consumer are omitted.
 
 use crate::metrics::{ConnectionMetrics, Metric, of_connections};
 use crate::reader::FetchMetrics;

@@ -4,12 +4,12 @@
 //! This file has the [`Consumer`] and its subscriptions. `polling` returns records, `partitions`
 //! moves and inspects positions, `commits` commits them, and `rebalance` follows the group.
 //!
-//! Not the job of this module: fetch requests (`reader`) and the membership ([`crate::group`]).
+//! `reader` sends the fetch requests, and [`crate::group`] maintains the group membership.
 //!
 //! Invariants:
 //! - Records of a partition are returned only while it is assigned.
 //! - The position of a partition is after the last record that was returned.
-//! - All state lives in the consumer and none in its futures, so dropping one loses nothing.
+//! - All state lives in the consumer and none in its futures, so dropping a future loses nothing.
 
 mod builder;
 mod census;

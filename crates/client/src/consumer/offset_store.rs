@@ -1,11 +1,11 @@
 //! The handle with which other tasks mark records as processed, and commit their offsets.
 //!
 //! Invariants:
-//! - A stored offset never passes a record that was returned and is not processed, in whatever
-//!   order the records finish.
-//! - No offset of a deleted topic or a truncated log outlives the reset of its position.
-//! - A commit is queued while the state is locked, so it has only partitions that are still
-//!   assigned, with the member's identity of that time.
+//! - Records may finish in any order, but a stored offset never passes a record that the consumer
+//!   has returned and the application has not yet processed.
+//! - When a deleted topic or a truncated log resets a position, the obsolete offsets are discarded.
+//! - A commit is queued while the state is locked. The commit therefore contains only partitions
+//!   that are still assigned, and carries the identity that the member has at that moment.
 
 use std::collections::BTreeMap;
 use std::fmt;

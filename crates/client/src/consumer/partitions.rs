@@ -1,6 +1,5 @@
-//! The consumer's methods that inspect and move the positions of partitions.
-//!
-//! Not the job of this module: committed offsets.
+//! The consumer's methods that inspect and move the positions of partitions. The methods for
+//! committed offsets are in `commits`.
 
 use std::collections::BTreeMap;
 use std::future::poll_fn;

@@ -1,4 +1,4 @@
-//! A subscription to the topics whose names match, evaluated by the client.
+//! A subscription to all topics whose names match a pattern, which the client evaluates itself.
 //!
 //! Invariant: exactly one listing of the topics is scheduled or in flight.
 

@@ -1,7 +1,7 @@
-//! Returns records, and does the consumer's periodic work on the way.
+//! The consumer's methods that return records. They also run the consumer's periodic work.
 //!
-//! Invariant: records are taken from the reader only in the call to `poll` of the future that
-//! returns them, which makes every future here cancel safe.
+//! Invariant: a future takes records from the reader only in the same `poll` call in which it
+//! returns those records. Every future in this module is therefore cancel safe.
 
 use std::future::poll_fn;
 use std::panic::resume_unwind;

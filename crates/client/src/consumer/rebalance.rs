@@ -1,9 +1,7 @@
-//! Carries out the steps with which a consumer follows its group.
-//!
-//! Not the job of this module: which steps an event takes (`steps`).
+//! Runs the steps of a rebalance in the consumer. `steps` decides which steps a group event needs.
 //!
 //! Invariants:
-//! - An event is acknowledged only after all its steps, and no records are returned meanwhile.
+//! - An event is acknowledged only after all its steps, and no records are returned until then.
 //! - The future of the running step is stored, so each step runs once however often the caller's
 //!   future is dropped.
 
@@ -163,7 +161,7 @@ impl Consumer {
         tokio::time::timeout(limit, finishing).await.unwrap_or(Ok(()))
     }
 
-    /// Gives up all partitions and leaves the group. An assignment that is not applied yet is
+    /// Revokes all partitions and leaves the group. An assignment that is not applied yet is
     /// dropped. Returns the first error.
     pub(super) async fn leave(&mut self, commit_timeout: Duration) -> Result<()> {
         self.pattern = None;

@@ -1,8 +1,6 @@
-//! The properties of Kafka's consumer.
+//! The properties of Kafka's consumer. `cluster` reads the connection's properties.
 //!
 //! Unlike in Kafka, the default of `isolation.level` is `read_committed`, as in librdkafka.
-//!
-//! Not the job of this module: the connection's properties.
 
 use std::time::Duration;
 

@@ -1,6 +1,6 @@
-//! The stamp in the metadata of a committed offset, which names the topic that it belongs to.
+//! A stamp in the metadata of a committed offset, which identifies the offset's topic by its id.
 //!
-//! Invariant: the check is stored with offsets, so its computation never changes.
+//! Invariant: the stamp's `check` hash is stored with offsets, so its formula must never change.
 
 use protocol::Uuid;
 

@@ -1,7 +1,7 @@
-//! The steps with which a consumer follows an event of its group, as a pure function.
+//! A pure function that turns an event of the group into the steps that the consumer must take.
 //!
-//! Invariant: positions are committed before a revocation, and a revocation is complete before the
-//! member rejoins or new partitions are added.
+//! Invariant: the automatic commit precedes a revocation, unless the member was removed from the
+//! group. A revocation is complete before the member rejoins or new partitions are added.
 
 use std::time::Duration;
 

@@ -1,11 +1,10 @@
 //! The assignors of Kafka's clients, with which the leader of a classic group divides partitions
 //! between the members.
 //!
-//! Not the job of this module: what is sent to whom.
-//!
 //! Invariants:
-//! - Every partition goes to one member that subscribes to its topic, if there is one.
-//! - The same members and partitions give the same shares, in whatever order they come.
+//! - If a partition's topic has subscribers, the partition is assigned to one of them. The
+//!   cooperative assignor withholds a partition that changes its owner until the next rebalance.
+//! - The assignment does not depend on the order in which members and partitions are listed.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -76,7 +75,7 @@ impl Assignor {
             Self::CooperativeSticky => {
                 let claims = claims(&members, partitions);
                 let mut shares = sticky(&members, partitions, &claims, shares);
-                // What somebody has to give up first goes to its new owner in the next round.
+                // The old owner must revoke a partition before the next rebalance reassigns it.
                 for (id, share) in &mut shares {
                     share.retain(|partition| claims.get(partition).is_none_or(|owner| owner == id));
                 }

@@ -1,9 +1,10 @@
 //! The task of a member of a classic group: joins, sends heartbeats, and rejoins on a rebalance.
 //!
-//! Not the job of this module: the contents of subscriptions and assignments.
+//! A `GroupProtocol` supplies the contents of subscriptions and assignments.
 //!
 //! Invariants:
-//! - A heartbeat during a join only confirms the session: its error may refer to a past generation.
+//! - A heartbeat during a join only confirms that the session is alive, because an error in its
+//!   response may refer to a past generation.
 //! - The member rejoins only after the event that ended its generation is acknowledged.
 //! - A dynamic member that stops leaves the group, so the coordinator does not wait for it.
 

@@ -1,7 +1,5 @@
-//! A member of a consumer group, in the classic protocol or that of KIP-848, whose assignments are
-//! partitions.
-//!
-//! Not the job of this module: records and offsets.
+//! A member of a consumer group, which is assigned partitions through either the classic protocol
+//! or the protocol of KIP-848. `consumer` reads the records and commits the offsets.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::task::{Context, Poll, ready};

@@ -1,9 +1,7 @@
 //! The heartbeats of a consumer in a group whose coordinator assigns the partitions (KIP-848).
 //!
-//! Every heartbeat is a full one, so every response has the whole assignment, and a lost response
-//! does no harm.
-//!
-//! Not the job of this module: records and offsets.
+//! Every heartbeat contains all fields, so every response contains the whole assignment, and a lost
+//! response does no harm.
 
 use std::collections::{BTreeMap, BTreeSet};
 

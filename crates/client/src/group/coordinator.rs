@@ -1,12 +1,11 @@
-//! The connection to the coordinator of a group.
-//!
-//! Not the job of this module: which requests are sent, and retries.
+//! The connection to the coordinator of a group. The caller builds and retries the requests.
 //!
 //! Invariants:
 //! - Each [`Coordinator`] has a connection of its own. Responses arrive in order, so a request on a
 //!   shared connection would wait behind a JoinGroup request.
-//! - Those of one group and cluster share the address. A lookup of its own could lead to a former
-//!   coordinator, which would return stale offsets for an assignment of its successor.
+//! - All handles for the same group and cluster share the coordinator's address. A separate lookup
+//!   could find a former coordinator, which would return stale offsets for partitions that the
+//!   current coordinator has assigned.
 
 use std::sync::{Arc, Mutex};
 use std::time::Duration;

@@ -1,7 +1,7 @@
 //! The committed offsets of a group, for a [`Member`](super::Member) that reads its partitions
 //! with a manually assigned consumer.
 //!
-//! Not the job of this module: retries, which depend on the member's protocol.
+//! The caller handles retries, because they depend on the member's protocol.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,5 @@
-//! The protocol that members of a classic group speak through their coordinator, for which their
-//! subscriptions and assignments are opaque bytes.
-//!
-//! Not the job of this module: requests and heartbeats.
+//! The protocol that the members of a classic group use to exchange subscriptions and assignments.
+//! The coordinator treats both as opaque bytes. `classic` sends the requests and heartbeats.
 
 use std::collections::BTreeMap;
 

@@ -1,7 +1,5 @@
 //! The task of a member of a group whose coordinator computes the assignment: a consumer group
-//! (KIP-848) or a streams group (KIP-1071).
-//!
-//! Not the job of this module: the requests, which a [`HeartbeatProtocol`] sends.
+//! (KIP-848) or a streams group (KIP-1071). A [`HeartbeatProtocol`] sends the requests.
 //!
 //! Invariants:
 //! - A revocation is reported to the coordinator only after the application has acknowledged it.

@@ -1,6 +1,5 @@
-//! The public handle of a member of a classic group with any protocol type.
-//!
-//! Not the job of this module: the requests, which `classic` sends.
+//! The public handle of a member of a classic group with any protocol type. `classic` sends the
+//! member's requests.
 
 use std::future::poll_fn;
 

@@ -5,7 +5,7 @@
 //! assignments are opaque bytes, as the workers of Kafka Connect do. The consumer's classic
 //! protocol is one such implementation.
 //!
-//! Not the job of this module: reading the assigned partitions ([`crate::consumer`]).
+//! [`crate::consumer`] reads the assigned partitions.
 
 mod assignor;
 mod classic;

@@ -1,6 +1,5 @@
-//! The requests that commit and fetch the offsets of a group, one attempt each.
-//!
-//! Not the job of this module: retries, and the order of commits.
+//! The requests that commit and fetch the offsets of a group. Each function makes one attempt, so
+//! the caller must retry commits and keep them in order.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

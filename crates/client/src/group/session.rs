@@ -1,9 +1,7 @@
-//! The link between the task of a member, in either protocol, and the application that owns it.
-//!
-//! Not the job of this module: requests.
+//! Connects the background task of a group member, in either protocol, to the application.
 //!
 //! Invariants:
-//! - At most one event is outstanding. The member continues once it is acknowledged.
+//! - At most one event is outstanding. The member continues once the application acknowledges it.
 //! - The [`Standing`] never falls back to an anonymous identity after the first generation, because
 //!   the coordinator does not fence commits without a member id.
 

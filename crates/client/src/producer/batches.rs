@@ -1,5 +1,5 @@
-//! The batches of all partitions: when each is due, and what follows from its response. A pure
-//! core: it is given the time, the leaders and the responses.
+//! Decides when the batches of each partition are sent, and handles their responses. This module
+//! does no I/O: the caller passes in the time, the leaders and the responses.
 //!
 //! Difference from Kafka's producer: without idempotence a partition has one batch in flight at a
 //! time, so that retries do not reorder records.
@@ -457,7 +457,7 @@ impl Batches {
         completed
     }
 
-    /// When something is due unless a response arrives first. What was due at `now` is done.
+    /// The next time after `now` at which work is due, unless a response arrives first.
     pub(super) fn next_due(&mut self, now: Instant) -> Option<Instant> {
         let identity = match self.identity {
             Identity::Due(due) => Some(due),

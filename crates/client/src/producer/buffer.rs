@@ -1,6 +1,5 @@
-//! The space for incomplete records (`buffer.memory`). Callers that wait get it in order.
-//!
-//! Not the job of this module: how much space a record takes.
+//! Limits the memory of incomplete records (`buffer.memory`). The caller computes the size of each
+//! record. Callers that have to wait for space are served in the order of their arrival.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 

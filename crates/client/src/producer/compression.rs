@@ -1,7 +1,5 @@
-//! The estimate of how well a topic's records compress, so that batches reach `batch.size` as it is
-//! on the wire.
-//!
-//! Not the job of this module: compression itself.
+//! Estimates how well a topic's records compress, so that a batch reaches `batch.size` after
+//! compression. `content` does the compression itself.
 
 use super::content::Sizes;
 

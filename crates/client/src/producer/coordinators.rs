@@ -1,7 +1,5 @@
 //! A producer's requests to the transaction coordinator and to group coordinators. Each function
-//! makes one attempt.
-//!
-//! Not the job of this module: which request is next, and what follows from an error.
+//! makes one attempt. `transaction` chooses the next request and handles errors.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,6 @@
 //! Counters of a producer, and their names in Kafka's producer.
 //!
-//! Metrics that only Kafka's has are left out.
+//! Metrics that exist only in Kafka's producer are omitted.
 
 use crate::metrics::{ConnectionMetrics, Metric, of_connections};
 

@@ -1,9 +1,9 @@
 //! The producer: sends records in batches, idempotently by default, and optionally in transactions.
 //! It takes the properties of Kafka's Java producer. Start at [`Producer`].
 //!
-//! The pure cores are `batches` (what is sent when), `transaction` (the coordinator protocol) and
-//! `pipeline`, which joins them. `shared` encodes records into batches on the caller's task, and
-//! `sender` is the one task that performs the requests.
+//! Three modules make the decisions without I/O: `batches` schedules the batches, `transaction`
+//! implements the coordinator protocol, and `pipeline` combines the two. `shared` encodes records
+//! into batches on the caller's task, and `sender` is the single task that performs the requests.
 //!
 //! Invariants:
 //! - Every queued record completes exactly once, with its offset or an error.

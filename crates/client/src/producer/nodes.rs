@@ -1,6 +1,6 @@
-//! The connections to partition leaders, and the Produce requests in flight on each. Batches are
-//! taken only for connected nodes: until then they can move to another leader, and a batch that
-//! expires was never sent.
+//! The connections to partition leaders, and the Produce requests in flight on each connection. A
+//! batch leaves its queue only once its leader is connected. Until then, the batch can still move
+//! to another leader, and a batch that expires is known not to have been sent.
 //!
 //! Invariants:
 //! - A node's requests are written, and their responses returned, in order.

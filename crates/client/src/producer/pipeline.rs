@@ -1,4 +1,4 @@
-//! Joins a producer's batches and its transaction. A pure core.
+//! Coordinates a producer's batches with its transaction. This module does no I/O.
 //!
 //! Invariants:
 //! - Every failed batch fails its transaction before the transaction can decide to commit.

@@ -1,6 +1,4 @@
-//! One Produce request and its response.
-//!
-//! Not the job of this module: what follows from an error code.
+//! Sends one Produce request and decodes its response. `batches` handles the error codes.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,8 +1,8 @@
-//! The task that performs a producer's requests.
+//! The task that performs a producer's requests. `pipeline` decides which requests are due, and
+//! handles their responses.
 //!
-//! Not the job of this module: what is due, and what follows from a response.
-//!
-//! Invariant: however the task ends, all incomplete records fail, so that no caller waits forever.
+//! Invariant: when the task ends for any reason, all incomplete records fail, so that no caller
+//! waits forever.
 
 use std::collections::BTreeSet;
 use std::future::poll_fn;

@@ -1,6 +1,4 @@
-//! The properties of Kafka's producer.
-//!
-//! Not the job of this module: the connection's properties.
+//! The properties of Kafka's producer. `cluster` reads the connection's properties.
 
 use std::time::Duration;
 

@@ -46,7 +46,7 @@ pub(super) struct State {
     pub(super) topics: BTreeMap<Arc<str>, TopicState>,
     pub(super) counts: Counts,
     pub(super) failures: Failures,
-    /// Whether the application has given up the incomplete records, so their loss is no surprise.
+    /// Whether the application has discarded the incomplete records, so their loss is expected.
     pub(super) is_discarding: bool,
     pub(super) on_warning: Arc<dyn Fn(&str) + Send + Sync>,
 }

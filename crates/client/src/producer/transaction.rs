@@ -1,5 +1,6 @@
-//! The transactions of a producer (KIP-98): the next request to a coordinator, and what follows
-//! from its response. A pure core: it is given the time, the application's calls and the responses.
+//! The state machine of a producer's transactions (KIP-98), which chooses the next request to a
+//! coordinator and handles the response. This module does no I/O: the caller passes in the time,
+//! the application's calls and the responses.
 //!
 //! With transaction version 1 the producer adds partitions and groups to the transaction itself,
 //! and bumps its epoch with InitProducerId (KIP-360). With version 2 (KIP-890) the brokers add
@@ -8,7 +9,8 @@
 //! Differences from Kafka's producer:
 //! - With version 1, the epoch is also bumped after a transaction in which a coordinator's response
 //!   was lost, so that the delayed request cannot act on a later transaction.
-//! - The bump follows the commit or abort in the background. Its failure never hides a commit.
+//! - The epoch bump runs in the background after the commit or abort. A failed bump never makes a
+//!   successful commit appear to have failed.
 //!
 //! Invariants:
 //! - At most one request is in flight.

@@ -1,7 +1,7 @@
 //! The transactional methods of [`Producer`]. They change the state in `transaction`, and wait
 //! while the sender performs the requests.
 //!
-//! Invariant: one call waits at a time, so that a call never acts on a later transaction.
+//! Invariant: only one call waits at a time, so that a call never acts on a later transaction.
 
 use std::collections::BTreeMap;
 use std::task::Poll;
@@ -161,7 +161,7 @@ impl Producer {
     /// If this future is dropped, the abort continues. Call it again for the result.
     pub async fn abort_transaction(&self) -> Result<()> {
         self.run("EndTxn(false)", |pipeline| pipeline.end_transaction(false)).await?;
-        // The application has given up the transaction's records, so their failures are no loss.
+        // The application has aborted these records, so their failures need not be reported.
         self.shared.lock().failures = Failures::default();
         Ok(())
     }

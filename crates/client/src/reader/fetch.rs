@@ -1,7 +1,7 @@
 //! Reads raw batches with one Fetch request. Unlike a [`Consumer`](crate::Consumer), it also
 //! returns markers and aborted records, which [`protocol::records::StoredBatches`] can walk.
 //!
-//! Not the job of this module: finding leaders, retries, and decoding records.
+//! The caller finds the leaders, retries the request and decodes the records.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The size of the next fetch from each node. A pure core.
+//! Chooses the maximum size of the next fetch from each node. This module does no I/O.
 //!
 //! A response that a slow link cannot carry within `request.timeout.ms` would time out on every
 //! retry. So, unlike in Kafka's consumer, a timeout lowers the size, and fast responses restore it.

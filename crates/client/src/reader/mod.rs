@@ -1,9 +1,9 @@
 //! Fetches the records of assigned partitions.
 //!
-//! `positions` is the pure core that decides which requests are sent, `requests` sends them,
-//! using `fetch`, and `fetched` decodes records. This file drives them.
+//! `positions` decides without I/O which requests are needed, `requests` sends them with the help
+//! of `fetch`, and `fetched` decodes the records. This file drives those modules.
 //!
-//! Not the job of this module: which partitions are assigned, and commits.
+//! The consumer chooses the assigned partitions and commits their offsets.
 //!
 //! Invariants:
 //! - Memory grows with the bytes received: apart from paused partitions, at most two responses of

@@ -1,8 +1,8 @@
 //! The state of one assigned partition: its position, its buffered records, and its next request.
 //!
 //! Invariants:
-//! - The position moves only by records that were taken, by batches without records, by a seek, and
-//!   by `auto.offset.reset`.
+//! - The position moves only when records are taken, when a batch without records is skipped, on a
+//!   seek, and when `auto.offset.reset` applies.
 //! - Buffered responses are consecutive, and the first one starts at the position.
 //! - Errors and truncation are handled only once the buffer is empty.
 

@@ -1,5 +1,5 @@
-//! The positions of the assigned partitions, and the requests that they need. A pure core: it takes
-//! the time, metadata and responses, and returns requests and records.
+//! The positions of the assigned partitions, and the requests that they need. This module does no
+//! I/O: it takes the time, metadata and responses, and returns requests and records.
 //!
 //! Differences from Kafka's consumer:
 //! - A topic that was deleted and created again is read according to `auto.offset.reset`. Kafka
@@ -8,12 +8,12 @@
 //! - The next fetch of a partition is sent while its previous response is still buffered.
 //!
 //! Invariants:
-//! - A partition with a position that is not paused has a request in flight, buffered records, a
-//!   scheduled retry, or waits for one of these of another partition on its node.
+//! - Every unpaused partition with a position has a request in flight, buffered records or a
+//!   scheduled retry, or else waits for another partition on the same node that does.
 //! - A response counts only if the partition still waits for it. A seek or a new assignment
 //!   discards requests in flight.
-//! - The topic id of a position is compared only with a response whose request has carried that id,
-//!   so a different id is one that the brokers have confirmed.
+//! - The topic id of a position is compared with a response only if the request carried that id. If
+//!   the ids differ, the brokers have therefore confirmed the new id.
 //! - A fetch never leaves out a partition because its buffer is full. Such a fetch could wait at
 //!   the broker for `fetch.max.wait.ms`, and delay the next one.
 

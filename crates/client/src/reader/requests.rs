@@ -1,6 +1,5 @@
-//! Sends the requests of the reader's core as Kafka's requests, and translates the responses.
-//!
-//! Not the job of this module: when a request is sent, and retries.
+//! Encodes and sends the reader's requests, and translates the responses. `positions` decides when
+//! a request is sent or retried.
 
 use protocol::topic::by_topic;
 use std::sync::{Arc, Mutex};

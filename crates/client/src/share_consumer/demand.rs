@@ -1,7 +1,8 @@
-//! Decides which leaders a share consumer fetches from. A pure core.
+//! Decides which leaders a share consumer fetches from. This module does no I/O.
 //!
-//! With a strict record limit the leaders take turns, so that the consumer locks no record that it
-//! has not asked for: each release counts toward the delivery limit. Otherwise all fetch at once.
+//! If a consumer locks more records than it needs, it must release them, and each release counts
+//! toward the delivery limit. With a strict record limit, the consumer therefore fetches from one
+//! leader at a time. Otherwise it fetches from all leaders at once.
 
 use std::time::Duration;
 

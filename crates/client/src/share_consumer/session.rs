@@ -1,5 +1,5 @@
-//! The share session at one leader: its partitions, locks and unsent outcomes. A pure core that
-//! decides the next request.
+//! The share session at one leader: its partitions, locks and unsent outcomes. This module decides
+//! the next request, and does no I/O.
 //!
 //! A broker applies all of a partition's acknowledgements in a request, or none. So the outcome of
 //! a record whose lock is known to be lost is not sent, and acknowledgements that were refused

@@ -1,7 +1,8 @@
 //! Elects the writer in a classic group. The current writer stays as long as it is a member.
 //!
-//! Invariant: an instance acts as the writer only within a lease, which begins with a heartbeat
-//! that the coordinator has accepted. After a pause it therefore executes no waiting request.
+//! Invariant: an instance acts as the writer only during a lease, which starts when the instance
+//! sends a heartbeat that the coordinator accepts. If the process was suspended for longer than its
+//! lease, it therefore does not execute the requests that were waiting.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};

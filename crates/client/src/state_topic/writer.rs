@@ -1,11 +1,12 @@
 //! Appends to a state topic, and fences former writers without transactions.
 //!
-//! All writers use one producer id. A writer *claims* the topic with a record in the next producer
-//! epoch, after which the broker refuses all earlier epochs. When it has replayed its own claim, it
-//! has every record that any former writer will ever append.
+//! All writers use the same producer id. A writer *claims* the topic with a record in the next
+//! producer epoch, after which the broker rejects all earlier epochs. Once the writer has replayed
+//! its own claim, it has seen every record that any former writer will ever append.
 //!
-//! Invariant: a writer has a claim only while its state has all that it has sent. After a failure
-//! or a cancellation it claims again, which also fences its own requests that are still under way.
+//! Invariant: a writer holds a claim only while its state includes every record that it may have
+//! appended. If a write is canceled, or fails for a reason other than its size, the writer claims
+//! the topic again. The new claim also fences the writer's own requests that are still in flight.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,8 +1,7 @@
 //! Pushes the metrics of a client to a cluster that has subscribed to them (KIP-714).
 //!
-//! Not the job of this module: which metrics a client has.
-//!
-//! Invariant: a client does not fail or wait because of it, except for a moment at its end.
+//! Invariant: telemetry never fails or delays a client, except that a closing client waits up to
+//! one second for the last push.
 
 mod otlp;
 #[cfg(test)]
@@ -193,8 +192,8 @@ fn full_name(metric: &Metric) -> String {
     format!("org.apache.kafka.{group}.{}", metric.name).replace('-', ".")
 }
 
-/// The pause before the next subscription, as in Kafka's clients; none if it makes no sense to ask
-/// for one.
+/// The delay before the next subscription request, as in Kafka's clients. Returns none if the error
+/// is permanent.
 fn pause_after(code: ErrorCode, interval: Duration) -> Option<Duration> {
     match code {
         ErrorCode::UNKNOWN_SUBSCRIPTION_ID | ErrorCode::UNSUPPORTED_COMPRESSION_TYPE => {

@@ -1,5 +1,5 @@
-//! Metrics as `MetricsData` of OpenTelemetry's protocol, which is protobuf. Numbers in the code are
-//! those of its fields.
+//! Encodes metrics as the protobuf message `MetricsData` of the OpenTelemetry protocol. The numbers
+//! in the code are protobuf field numbers.
 
 use protocol::wire::Writer;
 
@@ -10,7 +10,7 @@ use crate::metrics::Metric;
 pub(super) struct Period {
     pub(super) start_ns: u64,
     pub(super) end_ns: u64,
-    /// Whether totals only count what was in this time.
+    /// Whether totals cover only this period, instead of the lifetime of the client.
     pub(super) is_delta: bool,
 }
 

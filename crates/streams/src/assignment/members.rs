@@ -1,7 +1,7 @@
 //! The distribution of the tasks of each process among its members, and the cooperative handover.
 //!
-//! Invariant: a member receives an active task only if it is the task's owner or no other member
-//! claims the task. Otherwise the claimants give the task up, and a follow-up rebalance assigns it.
+//! Invariant: a member receives an active task only if it already owns the task or no other member
+//! claims the task. Otherwise the claimants release the task, and a follow-up rebalance assigns it.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,7 +1,7 @@
 //! The decisions of the group leader: which tasks and internal topics exist, and which member runs
 //! each task. Everything here is pure and deterministic.
 //!
-//! Not the job of this module: bytes and requests, which are in `group`.
+//! `group` encodes the messages and sends the requests.
 
 mod hash_order;
 mod members;

@@ -1,7 +1,7 @@
 //! The configuration with which internal topics are created, as in Java.
 //!
 //! The settings of a store override the `topic.` properties, which override the defaults. A
-//! retention that follows from the store overrides the `topic.` properties too.
+//! retention time that is derived from the store also overrides the `topic.` properties.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,8 @@
-//! The properties of the clients of an application. In rising precedence they come from the
-//! defaults of Streams, keys without a prefix, and keys with the prefix of the client.
+//! The properties of an application's clients. Keys with the client's prefix override keys without
+//! a prefix, which override the defaults of Streams.
 //!
-//! Difference from Kafka: the clients share their connections, so they cannot differ in the keys of
-//! a connection, such as credentials.
+//! Difference from Kafka: the clients share their connections, so they cannot have different
+//! connection properties, such as credentials.
 
 use client::Properties;
 use client::properties::librdkafka_hint;

@@ -6,8 +6,8 @@
 //! both       length of new (varint), new, old, 0x02
 //! ```
 //!
-//! The formats 0x03 to 0x05 are the same with one more byte, about versioned stores, before the
-//! last. Java only reads them.
+//! The formats 0x03 to 0x05 have the same layouts, with an extra byte for versioned stores before
+//! the final byte. Java reads those formats but does not write them.
 
 use protocol::wire::{Reader, Writer};
 

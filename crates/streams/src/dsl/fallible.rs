@@ -1,7 +1,7 @@
 //! The operators of a stream whose closures can fail, or are asynchronous.
 //!
-//! Invariant: each has the node name of its infallible form, so either can replace the other in a
-//! running application.
+//! Invariant: each operator has the same node name as its infallible form, so either form can
+//! replace the other in a running application.
 
 use std::sync::Arc;
 

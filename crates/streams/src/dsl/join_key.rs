@@ -1,4 +1,4 @@
-//! The bound that makes a join of different key types a compile error with advice.
+//! A trait bound that turns a join of different key types into a compile error with advice.
 
 use super::table::Table;
 

@@ -1,7 +1,7 @@
-//! The requests that a later operator makes of a table: old values, and lookups by key.
+//! Lets a later operator request two features of a table: old values, and lookups by key.
 //!
-//! A table without a store passes both requests to its parents. A table of a topic gets its store
-//! only when it receives one of them.
+//! A table without a store passes both requests to its parents. A table that is read from a topic
+//! gets a store only when it receives one of these requests.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

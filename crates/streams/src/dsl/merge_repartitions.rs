@@ -1,8 +1,8 @@
 //! The rule `merge.repartition.topics`.
 //!
-//! The repartition topics that follow a change of the key, with no change of the value in between,
-//! are replaced by one topic with the name of the first. It directly follows their anchor: the
-//! change of the key, or a merge through which all of them are reached.
+//! If repartition topics follow a key change with no value change in between, they are replaced by
+//! one topic, which takes the name of the first. The new topic is placed directly after the
+//! *anchor*, which is the key change, or a merge through which all the replaced topics are reached.
 //!
 //! Difference from Kafka: Java also moves a topic across processors, joins and other merges, which
 //! can put records in the wrong partition or give them the wrong serde. Such a topology is refused.

@@ -1,8 +1,8 @@
 //! Tables that have a store, and the way in which their changes reach later nodes.
 //!
-//! Invariant: each write is forwarded once. Without the record cache that happens at once, and with
-//! the cache as part of the net change of its key at the next flush. Windows that are emitted on
-//! close are the exception.
+//! Invariant: each write is forwarded once. Without the record cache, the write is forwarded
+//! immediately. With the cache, the next flush forwards the net change of the key. Windows that are
+//! emitted on close are the exception.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Tables that are read from a topic or a stream, and the stores that every instance has a copy of.
+//! Tables that are read from a topic or a stream, and global stores, which every instance copies.
 //!
 //! As in Java, a table whose store has no name only gets the store if a later operator needs it.
 

@@ -1,7 +1,6 @@
 //! Storage engines: ordered maps in memory and on disk, which hold the committed data of a store.
 //!
-//! Not the job of this module: the meaning of keys and values, changelogs, and uncommitted writes
-//! (`state`).
+//! `state` interprets keys and values, and handles changelogs and uncommitted writes.
 //!
 //! Invariant: data and position are committed atomically. After a crash an engine holds the result
 //! of a prefix of its commits, so only the tail of the changelog has to be restored.

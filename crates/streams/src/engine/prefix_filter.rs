@@ -1,7 +1,7 @@
 //! A Bloom filter of the prefixes of some keys; see [`super::Engine::index_prefixes`]. Most scans
-//! of a join find nothing, and the filter tells so with one memory access.
+//! of a join find nothing, and the filter can rule out such a scan with one memory access.
 //!
-//! Invariant: it never rules out the prefix of a key that was added.
+//! Invariant: the filter never rules out the prefix of a key that was added.
 
 use std::hash::BuildHasher;
 

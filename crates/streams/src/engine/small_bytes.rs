@@ -1,6 +1,6 @@
 //! Immutable bytes that need no allocation if they are short, as most keys and aggregates are.
 //!
-//! Invariant: they compare and hash as a slice does, so a map can be searched with a slice.
+//! Invariant: the bytes compare and hash like a slice, so a map can be searched with a slice.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;

@@ -1,8 +1,8 @@
-//! The leader's translation from the subscriptions of all members to their assignments. Pure.
+//! Turns the subscriptions of all members into their assignments, on the leader and without I/O.
 //!
-//! A member whose subscription cannot be read receives no tasks, and does not stop the others. If
-//! its version is newer, the version of its assignment tells it to downgrade and rejoin (version
-//! probing); otherwise it receives an error.
+//! A member whose subscription cannot be read receives no tasks, and does not block other members.
+//! If the subscription has a newer version, the version of the assignment tells the member to
+//! downgrade and rejoin (version probing). Otherwise the member receives an error.
 
 use std::collections::{BTreeMap, BTreeSet};
 

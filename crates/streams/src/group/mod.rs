@@ -1,11 +1,11 @@
 //! Group membership: Java's classic `stream` protocol, as a member and as the leader, and streams
 //! groups (KIP-1071), whose coordinator does the leader's work.
 //!
-//! The classic protocol is cooperative: a member keeps its tasks during a rebalance, gives up the
+//! The classic protocol is cooperative: a member keeps its tasks during a rebalance, releases the
 //! tasks that its new assignment lacks, and must then rejoin. Only version 11 (Kafka 3.2 and later)
 //! is supported.
 //!
-//! Not the job of this module: choosing the assignment (`assignment`) and running tasks.
+//! `assignment` chooses the assignment, and `runtime` runs the tasks.
 
 mod leader;
 mod member_assignment;

@@ -1,4 +1,4 @@
-//! The translation between this crate and a streams group (KIP-1071). Pure.
+//! Translates between the types of this crate and those of a streams group (KIP-1071), without I/O.
 //!
 //! Invariant: the topology is the one that Java sends for the same application, since a group
 //! admits only members with equal topologies.

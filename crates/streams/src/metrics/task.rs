@@ -1,6 +1,6 @@
 //! The counters of a task and its nodes: plain sums that the task owns and publishes per batch.
 //!
-//! Invariant: the default meter has no sensors and reads no clock, as in the test driver.
+//! Invariant: the default meter, which the test driver uses, has no sensors and reads no clock.
 
 use std::collections::BTreeMap;
 use std::mem;

@@ -4,8 +4,8 @@
 //! - Results are forwarded in the order of their records, each with the origin and the stream time
 //!   of its record.
 //! - While a call is pending, the node is in [`Graph::awaiting`](super::Graph), so the task waits
-//!   for it before anything that could overtake its result.
-//! - If another branch could overtake a result, each call completes before its record returns.
+//!   for the call before it does anything that could overtake the call's result.
+//! - If another branch could overtake a result, the processor waits for each call immediately.
 
 use std::collections::VecDeque;
 use std::future::pending;

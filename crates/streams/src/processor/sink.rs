@@ -1,7 +1,7 @@
 //! Sinks, which serialize records, and the output of a task.
 //!
-//! A task does not know the partition counts of its output topics, so a record that the producer's
-//! own partitioner must not place carries a function from the count to its partitions.
+//! A task does not know the partition counts of its output topics. If a record must bypass the
+//! producer's partitioner, it therefore carries a function that maps the count to its partitions.
 
 use std::fmt;
 use std::sync::Arc;

@@ -3,8 +3,9 @@
 //!
 //! Invariants:
 //! - Every request is sent after the call began, so no result comes from a cache.
-//! - A topic id that differs from that of a store or a committed offset is confirmed.
-//! - So is each leader: a former leader would end the restoration before committed records.
+//! - A topic id that differs from the id of a store or of a committed offset must be confirmed.
+//! - Each leader is confirmed with its followers, because a former leader would report an end
+//!   offset that omits committed records.
 
 use std::collections::{BTreeMap, BTreeSet};
 

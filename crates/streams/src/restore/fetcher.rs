@@ -1,7 +1,8 @@
-//! The restore consumer.
+//! The consumer that fetches changelogs for restoration.
 //!
-//! A consumer has one fetch in flight for each broker, and a fetch of idle partitions waits there
-//! for `fetch.max.wait.ms`. A new partition would wait for that fetch, so the consumer is replaced.
+//! A consumer has one fetch in flight for each broker, and a fetch of idle partitions waits at the
+//! broker for `fetch.max.wait.ms`. If a newly assigned partition would have to wait for such a
+//! fetch, the consumer is replaced by a new consumer.
 //!
 //! Invariant: the consumer reads committed records only, and never resets a position by itself.
 

@@ -3,15 +3,16 @@
 //! `rules` is the pure core. `bounds` lists the offsets of changelogs, `fetcher` owns the consumer,
 //! `job` is the restoration of one task, and `worker` drives them in a background task.
 //!
-//! Not the job of this module: global stores, which are restored by their processors.
+//! Global stores are not restored here, but by their processors.
 //!
 //! Invariants:
 //! - Only committed records reach a store.
-//! - An active task is restored up to the high watermark as listed after the request. The last
-//!   stable offset would omit a transaction of the previous owner that is about to commit.
+//! - An active task is restored up to a high watermark that is listed after the restoration was
+//!   requested. The last stable offset would omit a transaction of the previous owner that is about
+//!   to commit.
 //! - A source topic that serves as a changelog is restored only up to its committed offset.
-//! - A store that was not current for `delete.retention.ms` is cleared first. Compaction may have
-//!   removed the tombstones after its position, so it would keep deleted keys.
+//! - If a store has not been up to date for `delete.retention.ms`, it is cleared first. Compaction
+//!   may have removed tombstones after the store's position, so the store would keep deleted keys.
 //! - A changelog that is unavailable, or has an open transaction, delays only its own task.
 
 mod bounds;

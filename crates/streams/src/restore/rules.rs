@@ -1,5 +1,5 @@
-//! The decisions of restoration, as a pure core: whether the data of a store fits its changelog,
-//! when a store has caught up, and whether its generated name may have changed.
+//! Decides, without I/O, whether the data of a store matches its changelog, when a store has caught
+//! up, and whether the generated name of a store may have changed.
 
 use std::collections::BTreeSet;
 use std::fmt;

@@ -2,7 +2,7 @@
 //!
 //! Invariants:
 //! - Requests run in their own tasks, so the worker only ever waits for a write of one batch.
-//! - A task has at most one restoration that is not queued, so a partition has one reader.
+//! - Only one restoration of a task runs at a time, so each changelog partition has one reader.
 //! - The consumer's assignment is updated after every event.
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -6,7 +6,8 @@
 //! Invariants:
 //! - A task receives the lags of all its partitions together with any records, so that it can tell
 //!   a partition that is caught up from one whose records have not been fetched yet.
-//! - A task learns of a truncated log or a recreated topic no later than of the records after it.
+//! - A task learns of a truncated log or a recreated topic no later than it receives the first
+//!   record that follows the reset.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! Collects the writes that share a commit.
 //!
-//! Invariant: within the limits, a commit includes every write that waits for room in the queue.
-//! The number of round trips would otherwise grow with the number of tasks.
+//! Invariant: up to the size limits, a commit also includes every write that is still waiting for
+//! room in the queue. Otherwise the number of round trips would grow with the number of tasks.
 
 use std::time::Duration;
 

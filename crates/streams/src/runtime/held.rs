@@ -1,10 +1,11 @@
-//! The output of a task since its last checkpoint, with exactly-once.
+//! With exactly-once, holds the output that a task has produced since its last checkpoint.
 //!
-//! It normally reaches the writer with the checkpoint. A checkpoint cannot interrupt a call, so a
-//! call with very much output, such as a punctuation that scans a store, opens the transaction
-//! early, and then waits for the producer.
+//! The output normally reaches the writer together with the checkpoint. However, a checkpoint
+//! cannot interrupt a call into a processor, such as a punctuation that scans a store. If such a
+//! call produces too much output, it opens the transaction early and then waits for the producer.
 //!
-//! Invariant: once output has been sent, the task's next write to the writer is its checkpoint.
+//! Invariant: once a task has sent output early, all its writes up to and including its next
+//! checkpoint go to the same transaction.
 
 use std::mem;
 use std::sync::Arc;

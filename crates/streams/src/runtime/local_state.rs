@@ -1,14 +1,16 @@
-//! The open stores of an instance, by task: for the task's owner, for queries, and for the offset
-//! sums by which the group's leader finds the most caught-up instance.
+//! The open stores of an instance, by task. They serve the task's owner and queries, and yield the
+//! offset sums by which the group's leader finds the most caught-up instance.
 //!
 //! Stores stay open between owners, so a standby that becomes active, or a task that restarts after
 //! an aborted transaction, restores only the tail of its changelogs.
 //!
 //! Invariants:
 //! - A task has at most one [`Lease`] at a time.
-//! - As in Java, all stores of a task are deleted together: they are stale once it runs elsewhere.
+//! - As in Java, all stores of a task are deleted together, because they all become stale once the
+//!   task runs on another instance.
 //! - A store that the topology lacks is kept, unless the whole directory is outdated (KIP-1259), or
-//!   this run has had its task and lost it. In that case a warning names the store.
+//!   this process has owned the store's task and lost it. In the second case, a warning names the
+//!   store.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};

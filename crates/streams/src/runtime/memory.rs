@@ -1,7 +1,8 @@
 //! Divides the memory for record caches and uncommitted writes among the running tasks.
 //!
-//! A task may use whatever the other tasks leave, so idle tasks cost a busy task nothing. It may
-//! always use an equal share, so it never waits for another task to free memory.
+//! A task may use all the memory that other tasks leave free, so idle tasks cost a busy task
+//! nothing. A task may always use an equal share, so it never waits for another task to free
+//! memory.
 //!
 //! Invariant: apart from the batches in progress, all tasks together use at most twice the limit.
 

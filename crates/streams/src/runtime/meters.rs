@@ -1,6 +1,7 @@
 //! The sensors and gauges of an instance, a thread and a task, with Java's ids as their tags.
 //!
-//! Invariant: each of these values is owned by what it measures, so its metrics end with it.
+//! Invariant: each set of meters is owned by the object that it measures, so the metrics disappear
+//! when that object is dropped.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex};

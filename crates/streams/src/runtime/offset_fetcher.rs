@@ -1,8 +1,8 @@
 //! Fetches the committed offsets of the tasks that a thread starts.
 //!
-//! A fetch includes the metadata of whole topics, so tasks that start together share one.
+//! A fetch includes the metadata of whole topics, so tasks that start together share one fetch.
 //!
-//! Invariant: a task receives offsets that were requested after its call.
+//! Invariant: a task only receives offsets from a request that was sent after the task's call.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

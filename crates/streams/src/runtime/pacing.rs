@@ -1,5 +1,5 @@
-//! The decisions of an active task about the size of its next batch, the flush of its caches and
-//! its next checkpoint. Pure: times are given as the time since the instance started.
+//! Decides the size of an active task's next batch, and when the task flushes its caches and makes
+//! a checkpoint. This module reads no clock: the caller passes the time since the instance started.
 
 use std::time::Duration;
 

@@ -1,8 +1,8 @@
 //! Deletes the committed records of repartition topics, which have no retention time.
 //!
-//! An offset of a replaced log would delete records that were not read. A task withdraws it when it
-//! learns of the reset. That may take as long as its backlog, so each purge also checks the
-//! topic id and the leader epoch.
+//! If a log was truncated or its topic recreated, a purge with an old offset would delete unread
+//! records. A task withdraws such an offset when it learns of the reset, but the task may first
+//! have to process its backlog. Each purge therefore also checks the topic id and the leader epoch.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::mem;

@@ -1,4 +1,4 @@
-//! Sends the output of tasks with a producer, and decides about the records that are rejected.
+//! Sends the output of tasks with a producer, and handles the records that are rejected.
 //!
 //! Invariant: a record is acknowledged, is skipped by the production handler, or causes a fault.
 //! An invalid record that cannot be skipped restarts the tasks once, with a new rule in the

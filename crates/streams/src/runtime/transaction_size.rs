@@ -1,4 +1,4 @@
-//! The size limit of transactions, derived from the duration of earlier commits. Pure.
+//! Derives the size limit of transactions from the duration of earlier commits, without I/O.
 //!
 //! A backlog fills the memory for uncommitted writes. If the link to the brokers cannot carry that
 //! much within `transaction.timeout.ms`, the tasks restart and would build the same transaction

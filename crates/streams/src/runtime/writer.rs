@@ -8,8 +8,9 @@
 //! - Offsets are committed only after all earlier output has been acknowledged, or skipped by the
 //!   production handler.
 //! - With at-least-once, a changelog record is sent only after all earlier results are
-//!   acknowledged. A restored store could otherwise discard a replayed record, as late or as a
-//!   duplicate, although its result was lost. The changelogs of later stores count as its results.
+//!   acknowledged. Otherwise a restored store could discard a replayed record as late or as a
+//!   duplicate, although the record's result was lost. The changelog records of downstream stores
+//!   count as results too.
 //! - After a fault the writer commits nothing more.
 
 use std::collections::BTreeMap;

@@ -3,8 +3,9 @@
 //! wrapper, including those of the application.
 //!
 //! Invariants:
-//! - A serde blocks its job until the schema is resolved, because a processor cannot be repeated.
-//! - After a failure of the registry, the job skips no record.
+//! - A serde blocks its job until the schema is resolved, because a processor call cannot be
+//!   retried.
+//! - Once the registry has failed during a job, an error handler cannot skip a record in that job.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;

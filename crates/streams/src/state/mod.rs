@@ -6,7 +6,7 @@
 //!     Engine                  committed data and its position in the changelog
 //! ```
 //!
-//! Not the job of this module: sending and fetching changelog records (`runtime`).
+//! `runtime` sends changelog records, and `restore` fetches them.
 
 mod buffer;
 mod builder;

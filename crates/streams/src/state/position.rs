@@ -6,7 +6,8 @@
 //! ```
 //!
 //! Version 2 lacks the time at which the store was current. Version 1 also lacks the leader epochs.
-//! It is written for a store without a changelog, which an earlier release could not restore.
+//! A store without a changelog has no offsets and still uses version 1, because an earlier release
+//! could neither read a newer version nor restore that store.
 
 use std::collections::BTreeMap;
 

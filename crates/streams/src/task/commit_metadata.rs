@@ -7,8 +7,8 @@
 //!
 //! The entries are the processor metadata. Version 1 has only the partition time.
 //!
-//! A [`TopicStamp`] follows the entries. Java ignores it, and does not copy it to its own commits
-//! as it would an entry.
+//! A [`TopicStamp`] follows the entries. Java ignores the stamp. If the stamp were an entry, Java
+//! would copy it to its own commits.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,10 @@
-//! The latest timestamps that changelogs accept, by the configuration of their topics. Pure.
+//! The *horizon* of a changelog is the latest timestamp that its topic's configuration accepts.
+//! This module computes horizons without I/O.
 //!
 //! With at-least-once, results are sent before their changelog records. A record from the future
 //! would close all windows, and their incomplete results would be written before the broker rejects
-//! the change. The task therefore fails at that change, and [refuses](crate::limits) the record
-//! after its restart.
+//! the changelog record. A task therefore fails as soon as it changes a store beyond the horizon,
+//! and [refuses](crate::limits) the record after its restart.
 //!
 //! Invariant: a topic whose configuration is unknown has no horizon.
 

@@ -1,7 +1,8 @@
 //! The heartbeats of a member of a streams group.
 //!
-//! Invariant: an active task is offered only with all its input partitions that the metadata has.
-//! It is offered again if the metadata gains one.
+//! Invariant: an active task is offered to the application only together with all of its input
+//! partitions that the metadata lists. If another such partition appears, the task is offered
+//! again.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;

@@ -1,7 +1,5 @@
 //! Membership in a streams group (KIP-1071), whose coordinator assigns the tasks of a topology and
-//! creates its internal topics.
-//!
-//! Not the job of this module: running tasks, which `klamm-streams` does.
+//! creates its internal topics. The crate `klamm-streams` runs the tasks.
 
 mod heartbeats;
 mod tasks;

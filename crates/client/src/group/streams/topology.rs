@@ -1,7 +1,7 @@
 //! A topology as the coordinator of a streams group knows it, and its form in requests.
 //!
-//! Invariant: lists are in the order of Java's client, because Kafka refuses a member whose
-//! topology differs from the group's even in order.
+//! Invariant: lists have the same order as in Java's client. Kafka rejects a member whose topology
+//! differs from the group's topology, even if only the order differs.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

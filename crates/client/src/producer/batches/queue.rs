@@ -1,10 +1,10 @@
-//! The incomplete batches of a partition: those in flight, and those that wait.
-//!
-//! Not the job of this module: when and where they are sent, and what follows from a response.
+//! The queue of a partition's incomplete batches, which are either in flight or waiting to be sent.
+//! The parent module decides when and where batches are sent, and handles the responses.
 //!
 //! Invariants:
-//! - Batches are sent in the order of their records, also when they are retried.
-//! - Within an epoch, sequences leave no gap. A batch that may have been written keeps its own.
+//! - Batches are sent in the order of their records, even when they are retried.
+//! - Within an epoch, sequence numbers have no gaps. A batch that may have been written keeps its
+//!   sequence number.
 
 use std::collections::VecDeque;
 use std::mem;

@@ -1,4 +1,4 @@
-//! The core without sockets: what is sent when, how often, and how records complete.
+//! Tests without sockets of when and how often batches are sent, and of how records complete.
 
 use std::sync::Mutex;
 

@@ -368,7 +368,7 @@ fn an_offset_that_is_gone_is_replaced_by_the_reset_rule_or_an_error() {
     scene.positions.set_reset(&partition(0), None);
     scene.respond_to_next(Err(ErrorCode::OFFSET_OUT_OF_RANGE));
     assert!(scene.take(1).is_err());
-    // It is not given up.
+    // The partition is fetched again after the error.
     scene.sleep();
     assert_eq!(scene.request().kind, Kind::Fetch);
 }

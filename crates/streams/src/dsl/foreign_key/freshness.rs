@@ -1,8 +1,10 @@
-//! Decides whether a response is for the current left value, by the hash of the value's bytes.
+//! Decides whether a join response belongs to the current left value, by comparing hashes of the
+//! value's bytes.
 //!
-//! A value that is read and serialized again may have other bytes, as a `HashMap` has. The bytes in
-//! the left table's store are therefore compared first. If there are none, a mismatch is an error
-//! unless the value's bytes are the same each time. Those with a schema id change in an upgrade.
+//! A value that is deserialized and serialized again may yield different bytes, as a `HashMap`
+//! does. If the hashes differ, the bytes in the left table's store therefore decide. Without such a
+//! store, a mismatch is an error unless the value yields the same bytes each time. A value with a
+//! schema id always needs the store, because its bytes change when the schema is upgraded.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

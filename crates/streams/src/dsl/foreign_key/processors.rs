@@ -1,6 +1,6 @@
 //! The processors of a foreign-key join.
 //!
-//! Invariant: a response has a result only if the left value still has the hash with which it
+//! Invariant: a response produces a result only if the left value still has the hash with which it
 //! subscribed. Responses for different foreign keys come from different tasks, in any order.
 
 use super::freshness::{LeftTable, hash};

@@ -1,7 +1,7 @@
 //! The grace period of a join of a stream with a versioned table (KIP-923).
 //!
-//! A record waits until the join has received a record that is later by the grace period. A record
-//! that is already older is joined at once.
+//! A record is buffered until the join receives a record whose timestamp is later by at least the
+//! grace period. A record that is already that old when it arrives is joined at once.
 //!
 //! Difference from Kafka: a null key in a left join is joined at once, where Java fails.
 

@@ -1,8 +1,8 @@
 //! The join of a stream with itself over one store, for the rule `single.store.self.join`.
 //!
-//! The record is not in the store yet. It is joined as the left side, and then as the right side,
-//! where its pair with itself precedes the pairs with later records. As in Java, a left or outer
-//! join has the results of an inner join.
+//! The current record is not in the store yet. The record is joined first as the left side and then
+//! as the right side. In the second pass, its pair with itself precedes its pairs with later
+//! records. As in Java, a left or outer join yields the same results as an inner join.
 
 use std::any::Any;
 use std::sync::Arc;

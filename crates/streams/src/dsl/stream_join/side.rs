@@ -1,7 +1,7 @@
 //! The processor that joins the records of one stream with the window store of the other stream.
 //!
 //! Invariants:
-//! - As in Java, no record is dropped for being late: it joins whatever has not expired.
+//! - As in Java, a late record is not dropped. It is joined with all records that have not expired.
 //! - A match removes the other record from the unmatched records, so that it has no second result.
 
 use std::marker::PhantomData;

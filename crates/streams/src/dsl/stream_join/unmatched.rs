@@ -1,9 +1,9 @@
-//! The records of a left or outer join that have no match yet, and the time of their results.
+//! Tracks the unmatched records of a left or outer join, and decides when to emit their results.
 //!
 //! Invariants:
-//! - Both sides of a join in one task share one instance. Stream time is that of the join, not that
-//!   of the task or of other partitions, so no result is emitted early (KAFKA-14862).
-//! - A scan is caused by the same records as in Java, at most once per second of wall-clock time.
+//! - Both sides of a join in one task share one instance. The join has its own stream time, which
+//!   other partitions of the task do not advance, so no result is emitted early (KAFKA-14862).
+//! - The same records as in Java trigger a scan, at most once per second of wall-clock time.
 //! - Only the store survives a restart. If it has records, the first input record causes a scan.
 
 use super::options::JoinWindows;

@@ -1,16 +1,17 @@
 //! The processor that joins the changes of one table with the values of the other.
 //!
-//! A lookup can be ahead of the changes that the other table has forwarded: if it has a cache, or
-//! if one record updates both tables. Java's rules then lose deletions and compute old values that
-//! were never results. In such a join the two processors share the last result of each key that has
-//! changed since the last checkpoint. For any other key, that is the join of its values then.
+//! A lookup can see changes that the other table has not forwarded yet, either because that table
+//! has a cache or because one record updates both tables. Java's rules then lose deletions, and
+//! compute old values that were never results. In such a join, the two processors therefore share
+//! the last result of each key that has changed since the last checkpoint. For any other key, the
+//! last result is the join of the values that the key had at that checkpoint.
 //!
 //! Invariants:
 //! - The old value of a change is the new value of the previous change of its key.
-//! - After a flush, the last result of each key is the join of its current values. The last change
-//!   of a key has the current value of its own table, and its lookup is repeated at the flush if
-//!   the other table may have changed without forwarding anything.
-//! - With old values, a key has no result while the joiner fails on its values.
+//! - After a flush, the last result of each key is the join of the key's current values. The last
+//!   change of a key already carries the current value of its own table. If the other table may
+//!   have changed without forwarding anything, the flush repeats the lookup for that change.
+//! - If old values are sent, a key has no result as long as the joiner fails on the key's values.
 
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher};
 use std::mem;

@@ -1,11 +1,11 @@
-//! The emission of each window when it has closed (KIP-825).
+//! Emits the result of each window once the window has closed (KIP-825).
 //!
-//! The close time is the observed time minus the delay until a window closes. As in Java, its value
-//! at the last emission is committed under the name of the store, and a record causes an emission
-//! at most once per second of wall-clock time.
+//! The close time is the observed time minus the delay until a window closes. As in Java, the close
+//! time of the last emission is committed under the name of the store, and records trigger an
+//! emission at most once per second of wall-clock time.
 //!
-//! Difference from Kafka: Java loses a window that expires before the next emission. Here it is
-//! emitted, if necessary before the second has passed.
+//! Difference from Kafka: Java loses a window that expires before the next emission. Klamm emits
+//! that window, if necessary before the second has passed.
 
 use crate::dsl::change::Change;
 use crate::dsl::stored::Changes;

@@ -1,7 +1,7 @@
 //! The suppression of a table's updates: a buffer that keeps the latest change of each key.
 //!
-//! Changes leave the buffer in the order of their buffer time and serialized key. The store has the
-//! changes; the processor has that order, which it rebuilds from the store when it starts.
+//! Changes leave the buffer in the order of their buffer time and serialized key. The store holds
+//! the changes. The processor keeps their order, and rebuilds that order from the store at startup.
 //!
 //! Invariant: as in Java, each key that has changed is logged once per flush, whether or not the
 //! record cache is enabled.

@@ -1,7 +1,7 @@
 //! The catalog: one row that lists all stores with their positions, written by every flush.
 //! `docs/reference/streams-state.md` has its bytes.
 //!
-//! Invariant: an id is never used twice, so the rows of an id that the catalog lacks are dead.
+//! Invariant: a store id is never reused, so all rows whose id is not in the catalog are dead.
 
 use std::collections::BTreeMap;
 use std::ops::Range;

@@ -1,7 +1,7 @@
 //! Reads the rows of the next input records in parallel, so that a task does not wait for the disk
 //! once for each record. The rows stay in the block cache or the page cache.
 //!
-//! Invariant: it changes no result. An error is reported by the read that needs the row.
+//! Invariant: prefetching changes no result. An error is reported by the read that needs the row.
 
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread::{Builder, scope};

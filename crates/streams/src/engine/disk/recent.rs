@@ -1,7 +1,9 @@
-//! The prefixes of the last flushes of a store. Keys start with a segment of time, so these flushes
-//! often have all keys of the segments that a join scans, and a miss need not touch the tree. Pure.
+//! Keeps Bloom filters of the key prefixes in a store's most recent flushes. Keys start with a time
+//! segment, so these flushes often contain all keys of the segments that a join scans. A scan that
+//! finds nothing then does not have to read the tree on disk. This module does no I/O.
 //!
-//! Invariant: each flushed key that is live is in a filter, or its head is at most `unfiltered`.
+//! Invariant: every live flushed key is either in a filter or has a head (see `rows`) that is not
+//! greater than `unfiltered`.
 
 use std::collections::VecDeque;
 

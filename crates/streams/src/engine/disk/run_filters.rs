@@ -1,7 +1,7 @@
-//! Keeps a Bloom filter in memory for each run that has not been compacted yet. Pure.
+//! Keeps a Bloom filter in memory for each run that is not yet compacted. This module does no I/O.
 //!
-//! A restoration leaves dozens of such runs, and a read has to ask each of them. The filters on
-//! disk cost a search and a cache lookup per run, whereas these filters cost one memory access.
+//! A restoration leaves dozens of such runs, and a read has to check each run. The filters on disk
+//! cost a search and a cache lookup per run, whereas these filters cost one memory access.
 //!
 //! Invariant: a table without a filter may have any key, so dropping a filter is always safe.
 

@@ -1,4 +1,4 @@
-//! Decides when the write buffers are flushed and when runs are compacted. Pure.
+//! Decides, without I/O, when the write buffers are flushed and when runs are compacted.
 
 use std::time::Duration;
 

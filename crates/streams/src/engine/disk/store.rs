@@ -1,7 +1,7 @@
 //! The data of one store: its write buffer, the buffer that is being flushed, and its rows on disk.
-//! A read sees the newest of them.
+//! A read returns the newest value that any of these three layers has for the key.
 //!
-//! Invariant: a commit changes buffer and header together, or neither.
+//! Invariant: a commit updates the write buffer and the store's header atomically.
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;

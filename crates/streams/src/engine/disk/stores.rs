@@ -3,8 +3,8 @@
 //! Invariants:
 //! - A flush writes the buffers of all stores and the catalog as one atomic run.
 //! - Rows are dropped only if a catalog on disk says that they are dead.
-//! - After a failure nothing more is flushed: a later catalog would cover the lost writes.
-//! - Nothing is flushed after a close either, because another instance may have the files.
+//! - After a failure, nothing more is flushed, because a later catalog would claim the lost writes.
+//! - Nothing is flushed after a close either, because another instance may then own the files.
 //! - Locks are taken in this order: `flushing`, `list`, a store, `status`.
 
 use std::collections::BTreeMap;

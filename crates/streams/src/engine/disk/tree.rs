@@ -1,8 +1,8 @@
-//! One ordered map on disk, which grows by sorted runs: the only file that uses `lsm-tree`.
+//! An ordered map on disk, which grows by sorted runs. No other file uses `lsm-tree`.
 //!
 //! Invariants:
 //! - A run is added atomically, and is synced when [`Run::finish`] returns.
-//! - A folder under the final name is complete, so a missing part is damage and is reported.
+//! - The folder gets its final name only when complete, so a missing file is reported as damage.
 //!
 //! The memtable, snapshots and key-value separation of `lsm-tree` are not used.
 
