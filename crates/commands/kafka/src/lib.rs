@@ -24,7 +24,6 @@ pub mod groups;
 pub mod leader_election;
 pub mod log_dirs;
 pub mod metadata_quorum;
-pub mod metrics;
 pub mod producer_perf_test;
 pub mod reassign_partitions;
 pub mod schemas;

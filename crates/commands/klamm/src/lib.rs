@@ -14,6 +14,7 @@ pub mod connectors;
 mod credentials;
 mod draft;
 pub mod health;
+pub mod metrics;
 pub mod profiles;
 mod replicas;
 #[cfg(feature = "schemas")]

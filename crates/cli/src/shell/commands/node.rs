@@ -5,10 +5,10 @@ use commands_kafka::{
     acls, broker_api_versions, client_metrics, cluster, configs, console_consumer,
     console_producer, consumer_groups, consumer_perf_test, delegation_tokens, delete_records,
     e2e_latency, features, get_offsets, groups, leader_election, log_dirs, metadata_quorum,
-    metrics, producer_perf_test, reassign_partitions, share_groups, streams_application_reset,
+    producer_perf_test, reassign_partitions, share_groups, streams_application_reset,
     streams_groups, topics, transactions, verifiable_consumer, verifiable_producer,
 };
-use commands_klamm::{balancing, health, security_setup, test_cluster};
+use commands_klamm::{metrics, balancing, health, security_setup, test_cluster};
 
 use super::Command;
 use crate::shell::{completions, links, manual};

@@ -40,7 +40,7 @@ pub(crate) fn outcome_cells(exception: Option<&Exception>) -> [Cell; 2] {
 ///
 /// # Errors
 /// Returns an I/O error without printing it, because the program reports those for all commands.
-pub(crate) fn report_outcome(
+pub fn report_outcome(
     outcome: Result<()>,
     describe: impl FnOnce(&anyhow::Error) -> String,
 ) -> Result<ExitCode> {

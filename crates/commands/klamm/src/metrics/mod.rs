@@ -26,9 +26,8 @@ use terminal::arguments::{OptionSpec, print_version};
 use terminal::call::Call;
 use terminal::measures::join;
 use terminal::output::Output;
-
-use crate::support::outcome;
-use crate::support::single_value::SingleValue;
+use commands_kafka::support::outcome;
+use commands_kafka::support::single_value::SingleValue;
 
 use endpoint::Endpoint;
 use object_name::ObjectPattern;
