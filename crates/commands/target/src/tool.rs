@@ -131,7 +131,10 @@ impl Target {
             is_connection_key(key)
                 && Service::of_key(key).is_none_or(|service| self.endpoint(service).is_some())
         };
-        let own = settings.into_iter().filter(|(key, _)| is_of_profile(key));
+        let own = settings
+            .into_iter()
+            .map(|(key, value)| (key.trim(), value))
+            .filter(|(key, _)| is_of_profile(key));
         let own = own.map(|(key, value)| (key.to_owned(), value.to_owned()));
         profile.clone().add_file(source, own.collect())
     }
@@ -188,6 +191,15 @@ mod tests {
         ] {
             let refusal = target("klamm topics", &format!("--profile prod {line}"), file, pairs);
             assert!(refusal.unwrap_err().to_string().contains("profile prod"), "{line} {pairs}");
+        }
+    }
+
+    #[test]
+    fn an_override_cannot_replace_the_address_of_a_profile_however_it_is_spaced() {
+        let target = target("klamm connect start", "--profile prod", "", "").unwrap();
+        assert!(target.check_settings("--override", [("group.id", "a")]).is_ok());
+        for key in ["bootstrap.servers", " bootstrap.servers", "bootstrap.servers "] {
+            assert!(target.check_settings("--override", [(key, "other:1")]).is_err(), "{key}");
         }
     }
 

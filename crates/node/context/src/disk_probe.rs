@@ -2,7 +2,7 @@
 //! other brokers before it hands over any work, because a volume snapshot or a storage outage can
 //! freeze all disks at once.
 //!
-//! The probe is a DescribeConfigs request for the broker key `DISK_PROBE_KEY`, so Kafka's protocol is
+//! The probe is a DescribeConfigs request for a special broker key, so Kafka's protocol is
 //! unchanged. The probed broker fsyncs a file in each log directory, and responds with an error if
 //! that takes too long. Apache Kafka and older Klamm releases respond immediately, so their disks
 //! count as responsive.

@@ -37,7 +37,7 @@ pub(super) fn name_occupant(error: Error, has_file: bool) -> Error {
     let of_lock = causes.find(|cause: &&DiskError| cause.kind() == DiskErrorKind::Locked);
     let (occupant, advice) = match (of_port, of_lock) {
         (Some(port), _) => {
-            let other = port.checked_add(100).unwrap_or(port - 100);
+            let other = port.checked_add(100).unwrap_or_else(|| port - 100);
             (platform::listener(port), format!("--port {other}` uses a different port"))
         }
         (None, Some(error)) => {

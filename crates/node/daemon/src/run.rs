@@ -170,7 +170,9 @@ impl Running<'_> {
                         is_registered = false;
                         self.presence.publish_unregistered();
                     }
-                    condition = conditions.next() => self.presence.publish_condition(presence::condition(&condition)),
+                    condition = conditions.next() => {
+                        self.presence.publish_condition(presence::condition(&condition));
+                    }
                 }
             }
         };

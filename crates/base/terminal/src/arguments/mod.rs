@@ -55,8 +55,8 @@ pub struct UsageError {
 }
 
 impl Values {
-    /// The values before the first argument. Under the name of one of Kafka's tools, a tool has only
-    /// Kafka's options.
+    /// The values before the first argument. Under the name of one of Kafka's tools, a tool has
+    /// only Kafka's options.
     fn new(program: &str, grammar: Grammar) -> Self {
         Self {
             given: Vec::new(),

@@ -8,7 +8,7 @@ use commands_kafka::{
     producer_perf_test, reassign_partitions, share_groups, streams_application_reset,
     streams_groups, topics, transactions, verifiable_consumer, verifiable_producer,
 };
-use commands_klamm::{metrics, balancing, health, security_setup, test_cluster};
+use commands_klamm::{balancing, health, metrics, security_setup, test_cluster};
 
 use super::Command;
 use crate::shell::{completions, links, manual};

@@ -21,9 +21,7 @@ pub(super) async fn run(
     }
     for (id, history) in groups.rebalances(&ids).await {
         let Some(history) = history? else {
-            bail!(
-                "the coordinator of group {id:?} keeping no rebalance history; Klamm brokers do."
-            );
+            bail!("the coordinator of group {id:?} keeps no rebalance history; Klamm brokers do.");
         };
         if history.is_empty() {
             let note =

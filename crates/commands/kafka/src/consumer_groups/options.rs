@@ -192,8 +192,8 @@ fn check_reset(values: &Values) -> Result<(), String> {
     }
     if !values.has("dry-run") && !values.has("execute") {
         let warning = "WARN: No action will be performed as the --execute option is missing. A \
-                       later version will want either --dry-run or --execute; add --dry-run to a \
-                       script that is to go on only showing what would be done.";
+                       later version will require either --dry-run or --execute, so add --dry-run \
+                       to a script that should only show the plan.";
         terminal::complain(warning, "WARN", Style::Warning);
     }
     check_scope(values, "reset-offsets")?;

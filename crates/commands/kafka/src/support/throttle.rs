@@ -2,8 +2,6 @@
 
 use std::time::Duration;
 
-use tokio::time::Instant;
-
 /// The shortest sleep. Shorter delays accumulate until they reach this duration.
 const PAUSE_MIN: Duration = Duration::from_millis(2);
 
@@ -31,7 +29,7 @@ impl Throttle {
         }
         self.due += Duration::try_from_secs_f64(self.per_second.recip()).unwrap_or(Duration::MAX);
         if self.due >= PAUSE_MIN {
-            tokio::time::sleep_until(Instant::now() + self.due).await;
+            tokio::time::sleep(self.due).await;
             self.due = Duration::ZERO;
         }
     }

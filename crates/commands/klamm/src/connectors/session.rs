@@ -41,7 +41,7 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use $crate::connectors::session::{JSON, URL, USER};
         use target::https::{CA_FILE, TLS_CONFIG};
-        &[$($own,)* terminal::arguments::OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
+        &[$($own,)* OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
     }};
 }
 pub(super) use options;

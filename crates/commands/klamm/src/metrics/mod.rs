@@ -16,6 +16,8 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
+use commands_kafka::support::outcome;
+use commands_kafka::support::single_value::SingleValue;
 use inspection::failure;
 use java::DateFormat;
 use java::text::comma_list;
@@ -26,8 +28,6 @@ use terminal::arguments::{OptionSpec, print_version};
 use terminal::call::Call;
 use terminal::measures::join;
 use terminal::output::Output;
-use commands_kafka::support::outcome;
-use commands_kafka::support::single_value::SingleValue;
 
 use endpoint::Endpoint;
 use object_name::ObjectPattern;

@@ -61,12 +61,15 @@ pub(super) fn objects(timestamp_ms: i64, row: &Row) -> impl Iterator<Item = Obje
     row.iter().map(move |(name, value)| {
         let (object, attribute) = name.rsplit_once(':').unwrap_or((name, ""));
         // JSON has no numbers for Java's NaN and infinities, so they become null.
-        let number = value.parse::<Number>().ok();
+        let value = match value.parse::<f64>() {
+            Ok(_) => value.parse::<Number>().map_or(Value::Null, Value::Number),
+            Err(_) => Value::from(value.as_str()),
+        };
         Object::new()
             .with("timestamp", timestamp_ms)
             .with("object", object)
             .with("attribute", attribute)
-            .with("value", number.map(Value::Number))
+            .with("value", value)
     })
 }
 
@@ -102,5 +105,14 @@ mod tests {
             r#"{"timestamp":7,"object":"d:type=T","attribute":"Mean","value":null}"#,
         ];
         assert_eq!(lines, expected);
+    }
+
+    #[test]
+    fn in_json_a_value_keeps_its_type() {
+        for (value, expected) in [("7", "7"), ("NaN", "null"), ("leader", r#""leader""#)] {
+            let row = Row::from_iter([("a:b".to_owned(), value.to_owned())]);
+            let line = objects(0, &row).next().unwrap().finish();
+            assert!(line.ends_with(&format!(r#""value":{expected}}}"#)), "{line}");
+        }
     }
 }

@@ -156,9 +156,8 @@ fn read_schema(session: &Session) -> Result<Value> {
     };
     let references =
         session.values.all(REFERENCE.long).map(reference).collect::<Result<Value>>()?;
-    Ok(
-        json!({"schemaType": format.name(), "schema": text_file::read_or_input(file)?, "references": references}),
-    )
+    let text = text_file::read_or_input(file)?;
+    Ok(json!({"schemaType": format.name(), "schema": text, "references": references}))
 }
 
 /// Returns the reasons why the registry would reject the schema, or `None` if it would accept it.

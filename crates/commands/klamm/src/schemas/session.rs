@@ -33,7 +33,8 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use target::https::{CA_FILE, TLS_CONFIG};
         use $crate::schemas::session::{URL, USER};
-        &[$($own,)* terminal::arguments::OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, terminal::arguments::OptionSpec::HELP]
+        use terminal::arguments::OptionSpec;
+        &[$($own,)* OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, OptionSpec::HELP]
     }};
 }
 pub(super) use options;

@@ -94,7 +94,7 @@ impl Plan {
             let free =
                 node.listeners().try_for_each(|(name, port)| ports::check_free(name, HOST, port));
             free.map_err(|error| {
-                let other = self.port.checked_add(1000).unwrap_or(self.port - 1000);
+                let other = self.port.checked_add(1000).unwrap_or_else(|| self.port - 1000);
                 anyhow!(
                     "{}; `klamm cluster start --port {other}` uses other ports",
                     message(&error)

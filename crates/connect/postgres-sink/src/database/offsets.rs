@@ -21,7 +21,7 @@ use crate::config::SinkConfig;
 const POSITION: &str = "topic, partition, coalesce(next_offset, -1), epoch";
 const IDENTITY: &str = ", CASE WHEN next_offset >= 0 THEN topic_id END, \
     CASE WHEN next_offset >= 0 THEN leader_epoch END";
-/// Stores the identity of a row of [`values`]. A repeated range keeps the epoch of the later offset.
+/// Stores the identity of a row of [`values`]. A repeated range keeps the later epoch.
 const IDENTIFY: &str =
     ", topic_id = v.i, leader_epoch = CASE WHEN next_offset > v.o THEN leader_epoch ELSE v.e END";
 

@@ -185,7 +185,8 @@ impl TableDefinition {
 
 impl Table {
     pub(crate) fn new(definition: &TableDefinition, settings: &Settings) -> Result<Self> {
-        let (name, key_indexes) = (&definition.name, definition.configured_key(settings)?);
+        let (name, custom_key) = (&definition.name, definition.custom_key(settings)?);
+        let key_indexes = if custom_key.is_empty() { &definition.key } else { &custom_key };
         let key = key_indexes.iter().map(|index| Column::of_key(definition, *index, settings));
         let value_column = |index: &usize| {
             Column::of_value(definition, *index, key_indexes.contains(index), settings).transpose()
@@ -202,7 +203,7 @@ impl Table {
             value: Projection::new(value, schema("Value").optional(), name)?,
             envelope_name: schema_name("Envelope"),
             envelopes: Vec::new(),
-            has_unique_key: definition.custom_key(settings)?.is_empty(),
+            has_unique_key: custom_key.is_empty(),
             placeholder: settings.placeholder.clone(),
             has_reported_null_key: false,
             has_reported_absent_key: false,

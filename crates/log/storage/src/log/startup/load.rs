@@ -1,6 +1,6 @@
 //! Loads the segments of a log at startup, and decides which segments need recovery after a crash.
 //!
-//! `super::recovery` recovers a single segment, and `crate::log::replay` rebuilds the producer state.
+//! `recovery` recovers a single segment, and `replay` rebuilds the producer state.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
