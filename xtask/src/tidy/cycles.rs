@@ -13,8 +13,6 @@ use super::files::TrackedFile;
 
 /// Imports that may close a cycle: the crate, the module and the one that it uses. Shrinks only.
 const EXCEPTIONS: &[(&str, &str, &str)] = &[
-    // The shell has the table of commands, and calls, completes and explains them.
-    ("klamm", "shell", "server"),
     // Both roles read the state that a partition keeps in either.
     ("replica", "follower", "partition"),
     ("replica", "leader", "partition"),

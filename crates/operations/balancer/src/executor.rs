@@ -22,7 +22,8 @@ use tokio::time::{Instant, sleep, timeout};
 
 use crate::handover::NOTICE_TIME;
 use crate::memory::Memory;
-use crate::steps::{CANCELED, Need, admit, lowest_limits};
+use crate::orders::lowest_limits;
+use crate::steps::{CANCELED, Need, admit};
 use crate::throttle::Wanted;
 use crate::{GROUP, Order, OrderKey, PastStep, Progress, State, Step, Store, Survey, Task};
 

@@ -15,6 +15,8 @@
 pub mod automatic;
 mod executor;
 mod handover;
+mod ledger;
+mod limits;
 mod memory;
 mod orders;
 mod rates;
@@ -29,7 +31,8 @@ mod throttle;
 mod throttle_rate;
 
 pub use executor::{Event, Executor};
-pub use orders::{Limits, Order, OrderKey, Orders, Task};
+pub use limits::Limits;
+pub use orders::{Order, OrderKey, Orders, Task};
 pub use protocol::topic_names::BALANCER as TOPIC;
 pub use shared_store::SharedStore;
 pub use steps::Step;

@@ -5,12 +5,12 @@ use std::fmt;
 use std::sync::Arc;
 
 use balance::{
-    Broker, BrokerState, DirectoryState, Hold, Move, Placement, Plan, Reason, Scope, Settings,
+    Broker, BrokerState, DirectoryState, Hold, Move, Placement, Plan, Reason, Scope,
 };
 use protocol::health_checks;
 use serde::{Deserialize, Serialize};
 
-use crate::{Step, Survey, TOPIC};
+use crate::{Limits, Step, Survey, TOPIC};
 
 /// The replication factor of the balancer's own topic, if the cluster has that many brokers.
 pub(super) const OWN_FACTOR: usize = 3;
@@ -62,28 +62,11 @@ pub enum Task {
     Steps(Vec<Step>),
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub struct Limits {
-    /// The range in which the throttle adapts, in bytes per second for each broker.
-    pub rate_min: u64,
-    pub rate_max: u64,
-    /// The share of a disk that no move may exceed.
-    pub disk_share: f64,
-}
-
-impl Default for Limits {
-    fn default() -> Self {
-        Self { rate_min: 10 << 20, rate_max: 200 << 20, disk_share: Settings::default().disk_limit }
-    }
-}
-
-impl Limits {
-    pub(super) fn settings(self, scope: Scope) -> Settings {
-        let defaults = Settings::default();
-        let healing_disk_limit = defaults.healing_disk_limit.max(self.disk_share);
-        Settings { scope, disk_limit: self.disk_share, healing_disk_limit, ..defaults }
-    }
+/// Returns the lowest limits among the orders of these steps, because all copies share the rates.
+pub(super) fn lowest_limits<'a>(steps: impl Iterator<Item = &'a Step>, orders: &Orders) -> Limits {
+    let copies = steps.filter(|step| !step.directories.is_empty());
+    let ordered = copies.filter_map(|step| orders.values().find(|order| order.id == step.order));
+    ordered.map(|order| order.limits).min_by_key(|limits| limits.rate_max).unwrap_or_default()
 }
 
 impl Survey {

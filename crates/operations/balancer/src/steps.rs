@@ -11,7 +11,6 @@ use client::TopicPartition;
 use serde::{Deserialize, Serialize};
 
 use crate::handover::CATCH_UP_TIME_MAX;
-use crate::orders::Orders;
 use crate::{Limits, Survey};
 
 /// The most copies that a broker sends or receives at a time.
@@ -296,11 +295,22 @@ impl Step {
     }
 }
 
-/// Returns the lowest limits among the orders of these steps, because all copies share the rates.
-pub(super) fn lowest_limits<'a>(steps: impl Iterator<Item = &'a Step>, orders: &Orders) -> Limits {
-    let copies = steps.filter(|step| !step.directories.is_empty());
-    let ordered = copies.filter_map(|step| orders.values().find(|order| order.id == step.order));
-    ordered.map(|order| order.limits).min_by_key(|limits| limits.rate_max).unwrap_or_default()
+impl Survey {
+    /// If a partition has both the old and the new replicas of a step, shows that partition as any
+    /// other partition that is being reassigned.
+    pub(super) fn recognize<'a>(&mut self, steps: impl Iterator<Item = &'a Step>) {
+        for step in steps {
+            let Some(partition) = self.cluster.partition_mut(&step.topic, step.partition) else {
+                continue;
+            };
+            let removed = step.from.iter().filter(|id| !step.to.contains(id));
+            let both = Vec::from_iter(step.to.iter().chain(removed).copied());
+            if both.len() > step.from.len().max(step.to.len()) && partition.brokers() == both {
+                partition.replicas.truncate(step.to.len());
+                partition.hold = Hold::All;
+            }
+        }
+    }
 }
 
 /// Moves the steps that may start now from the first `count` steps of `queue` to `active`, and
@@ -339,6 +349,7 @@ mod tests {
     use protocol::Uuid;
 
     use super::*;
+    use crate::orders::lowest_limits;
     use crate::testing::{GIB, name, survey};
     use crate::{Order, OrderKey, Task};
 

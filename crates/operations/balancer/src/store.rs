@@ -21,7 +21,7 @@ use serde_json::{Value, json};
 use terminal::measures::join;
 use tokio::time::timeout;
 
-use crate::automatic::Ledger;
+use crate::ledger::Ledger;
 use crate::throttle::Throttles;
 use crate::{Order, OrderKey, Orders, Step, TOPIC, Task};
 

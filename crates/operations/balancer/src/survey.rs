@@ -33,8 +33,6 @@ use protocol::generated::{
 use protocol::{Collect, ErrorCode, Uuid, health_checks};
 use terminal::measures::id_list;
 
-use crate::Step;
-
 /// The checks with which a broker reports records that only this broker has.
 const SAVING_CHECKS: [&str; 2] = [health_checks::TRUNCATED_RECORDS, health_checks::SAVED_RECORDS];
 /// A broker reports at least this many partitions for a check before it omits any.
@@ -281,22 +279,6 @@ impl Survey {
             let replica = partition.replicas.iter_mut().find(|replica| replica.broker == *id);
             if let Some(replica) = replica.filter(|it| has_failed && it.directory.is_none()) {
                 replica.state = ReplicaState::Failed;
-            }
-        }
-    }
-
-    /// If a partition has both the old and the new replicas of a step, shows that partition as any
-    /// other partition that is being reassigned.
-    pub(super) fn recognize<'a>(&mut self, steps: impl Iterator<Item = &'a Step>) {
-        for step in steps {
-            let Some(partition) = self.cluster.partition_mut(&step.topic, step.partition) else {
-                continue;
-            };
-            let removed = step.from.iter().filter(|id| !step.to.contains(id));
-            let both = Vec::from_iter(step.to.iter().chain(removed).copied());
-            if both.len() > step.from.len().max(step.to.len()) && partition.brokers() == both {
-                partition.replicas.truncate(step.to.len());
-                partition.hold = Hold::All;
             }
         }
     }

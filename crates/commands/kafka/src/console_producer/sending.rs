@@ -25,7 +25,7 @@ pub(super) struct Sending {
     is_queued: bool,
 }
 
-/// What the tool prints when a record is acknowledged.
+/// The output of the tool when a record is acknowledged.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OnArrival {
     PrintNothing,

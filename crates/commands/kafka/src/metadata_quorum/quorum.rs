@@ -24,7 +24,7 @@ pub(super) struct Quorum {
     endpoints: BTreeMap<i32, Vec<String>>,
 }
 
-/// How far the slowest voter is behind the leader.
+/// The distance between the slowest voter and the leader.
 struct Lag {
     offset_count: i64,
     /// `None` if the leader does not know when the voter was last caught up.

@@ -9,7 +9,7 @@ use terminal::output::Output;
 
 use super::options::Options;
 
-/// How often a removal is retried when one of its members has left in the meantime.
+/// The most retries of a removal when one of its members has left in the meantime.
 const RETRY_COUNT_MAX: usize = 3;
 
 /// Fails if the group has members, unless `--force` is given.

@@ -7,7 +7,6 @@
 //! Invariant: in the modes `off` and `advise`, a broker creates no topic and joins no group until
 //! an operator gives an order.
 
-mod ledger;
 mod own_partitions;
 mod policy;
 mod service;
@@ -24,7 +23,6 @@ use protocol::Uuid;
 use tokio::time::sleep;
 
 use crate::{Event, Executor, Limits, SharedStore, State, Store};
-pub(super) use ledger::Ledger;
 use watcher::Watcher;
 
 pub use service::serve;

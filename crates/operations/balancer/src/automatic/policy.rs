@@ -16,10 +16,10 @@ use client::TopicPartition;
 use protocol::{Collect, Uuid, mutant};
 use terminal::measures::{bytes, count_of, id_list};
 
-use super::ledger::{DAY_MS, Ledger, Mover};
 use super::own_partitions::OwnPartitions;
 use super::situation::Situation;
 use super::{BASE_TIME_MAX, Mode, Settings};
+use crate::ledger::{DAY_MS, Ledger, Mover};
 use crate::{State, Step, Survey};
 
 /// The most steps of one order, so that the order fits in a record.

@@ -7,8 +7,8 @@ use balance::{BrokerState, DirectoryState, Hold, Move, Partition, Plan, ReplicaS
 use protocol::{Collect, health_checks, mutant};
 
 use super::Settings;
-use super::ledger::{Ledger, Mover};
 use super::own_partitions::OwnPartitions;
+use crate::ledger::{Ledger, Mover};
 use crate::{OrderKey, State, Step, Survey, Task};
 
 pub(super) struct Situation<'a> {

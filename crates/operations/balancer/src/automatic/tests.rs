@@ -3,9 +3,9 @@
 use balance::{BrokerState, DirectoryState, Replica, ReplicaState};
 use client::admin::Reassignment;
 
-use super::ledger::Mover;
 use super::policy::Policy;
 use super::*;
+use crate::ledger::{Ledger, Mover};
 use crate::testing::{GIB, name, survey};
 use crate::{Order, OrderKey, Outcome, Step, Survey, Task};
 

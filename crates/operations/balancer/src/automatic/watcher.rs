@@ -11,10 +11,10 @@ use inspection::administration::Administration;
 use inspection::failure::without_classes;
 use tokio::time::{Instant, sleep};
 
-use super::ledger::{DAY_MS, Ledger};
 use super::policy::{Policy, Verdict};
 use super::{Host, Mode, Settings, Status, TICK, View, opened};
 use crate::executor::is_final;
+use crate::ledger::{DAY_MS, Ledger};
 use crate::rates::Samples;
 use crate::{Event, Order, OrderKey, PastStep, SharedStore, State, Step, Store, Survey, Task};
 

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::Survey;
 
-pub(super) const DAY_MS: u64 = 86_400_000;
+pub(crate) const DAY_MS: u64 = 86_400_000;
 /// The most partitions that are held individually, so that the ledger fits in a record.
 const HELD_COUNT_MAX: usize = 10_000;
 /// If more than this percentage of the brokers is down, the cause is probably not the brokers.
@@ -21,14 +21,14 @@ const DOWN_PERCENT_MAX: usize = 40;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 pub(crate) struct Ledger {
-    pub(super) now_ms: u64,
+    pub(crate) now_ms: u64,
     /// The time for which each broker has been down.
-    pub(super) down_ms: BTreeMap<i32, u64>,
+    pub(crate) down_ms: BTreeMap<i32, u64>,
     /// The brokers that have had their share of the replicas. Any other broker is new.
-    pub(super) filled: BTreeSet<i32>,
+    pub(crate) filled: BTreeSet<i32>,
     /// The start of the current day's budget, and the bytes that the goals have copied since.
     budget_start_ms: u64,
-    pub(super) spent_bytes: u64,
+    pub(crate) spent_bytes: u64,
     /// The partitions that have moved in the last day, by topic, each with the end of its hold.
     held: BTreeMap<String, BTreeMap<i32, (u64, Mover)>>,
     /// The time until which all partitions count as moved.
@@ -40,19 +40,19 @@ pub(crate) struct Ledger {
 /// The party that has chosen the brokers of a partition.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Mover {
+pub(crate) enum Mover {
     Balancer,
     Operator,
 }
 
 impl Ledger {
     /// Starts a ledger in which only the brokers without replicas are new.
-    pub(super) fn of(survey: &Survey) -> Self {
+    pub(crate) fn of(survey: &Survey) -> Self {
         Self { filled: with_replicas(survey), ..Self::default() }
     }
 
     /// Advances the timers. Returns false if too many brokers are down for any action.
-    pub(super) fn advance(&mut self, survey: &Survey, elapsed_ms: u64) -> bool {
+    pub(crate) fn advance(&mut self, survey: &Survey, elapsed_ms: u64) -> bool {
         self.now_ms += elapsed_ms;
         let registered = survey.cluster.brokers.iter().map(|broker| broker.id).collect_set();
         // A broker that is down and has no replicas needs no healing, so it does not count.
@@ -88,13 +88,13 @@ impl Ledger {
         }
     }
 
-    pub(super) fn has_saved_records(&self, broker: i32, topic: &str, partition: i32) -> bool {
+    pub(crate) fn has_saved_records(&self, broker: i32, topic: &str, partition: i32) -> bool {
         let mut names = self.saved.get(&broker).into_iter().flatten();
         names.any(|name| name.as_ref().is_none_or(|name| (&*name.0, name.1) == (topic, partition)))
     }
 
     /// Holds these partitions for a day.
-    pub(super) fn hold(&mut self, moved: Vec<(TopicPartition, Mover)>) {
+    pub(crate) fn hold(&mut self, moved: Vec<(TopicPartition, Mover)>) {
         let until_ms = self.now_ms + DAY_MS;
         for (TopicPartition { topic, partition }, mover) in moved {
             let held = self.held.entry(topic).or_default().entry(partition).or_insert((0, mover));
@@ -106,7 +106,7 @@ impl Ledger {
     }
 
     /// Returns who has moved a partition in the last day.
-    pub(super) fn mover(&self, topic: &str, partition: i32) -> Option<Mover> {
+    pub(crate) fn mover(&self, topic: &str, partition: i32) -> Option<Mover> {
         let held = self.held.get(topic).and_then(|partitions| partitions.get(&partition));
         let are_all_held = self.all_held_until_ms > self.now_ms;
         held.map(|(_, mover)| *mover).or(are_all_held.then_some(Mover::Balancer))
@@ -114,7 +114,7 @@ impl Ledger {
 
     /// Returns true if the ledger should replace `stored`. The clock alone is stored only once an
     /// hour, because a clock that lags only makes the holds last longer.
-    pub(super) fn outdates(&self, stored: &Self) -> bool {
+    pub(crate) fn outdates(&self, stored: &Self) -> bool {
         self.now_ms.abs_diff(stored.now_ms) > DAY_MS / 24
             || *stored != Self { now_ms: stored.now_ms, ..self.clone() }
     }
