@@ -4,12 +4,15 @@
 use encoding_rs::UTF_8;
 use thiserror::Error;
 
-/// The error for a file in another encoding.
+/// The error for a file in another encoding, with the first such line, counted from 1.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Error)]
-#[error("line {line} is not UTF-8; save the file as UTF-8")]
-pub struct NotText {
-    /// The first line that cannot be decoded, counted from 1.
-    pub line: usize,
+pub enum NotText {
+    /// The line cannot be decoded.
+    #[error("line {0} is not UTF-8; save the file as UTF-8")]
+    Malformed(usize),
+    /// The line has a zero byte, which usually means UTF-16 without a byte-order mark.
+    #[error("line {0} has a zero byte; save the file as UTF-8 text")]
+    ZeroByte(usize),
 }
 
 /// Returns the text of a file, without its byte-order mark.
@@ -30,11 +33,12 @@ pub fn decode_lossy(bytes: &[u8]) -> Result<String, NotText> {
 }
 
 fn without(text: &str, refused: &[char]) -> Result<String, NotText> {
-    match text.find(refused) {
-        Some(at) => Err(NotText { line: 1 + text[..at].matches('\n').count() }),
+    let Some(at) = text.find(refused) else {
         // A program that does not know the mark may add a second one.
-        None => Ok(text.trim_start_matches('\u{feff}').to_owned()),
-    }
+        return Ok(text.trim_start_matches('\u{feff}').to_owned());
+    };
+    let error = if text[at..].starts_with('\0') { NotText::ZeroByte } else { NotText::Malformed };
+    Err(error(1 + text[..at].matches('\n').count()))
 }
 
 #[cfg(test)]
@@ -58,11 +62,11 @@ mod tests {
 
     #[test]
     fn another_encoding_is_refused_with_its_line() {
-        assert_eq!(decode(b"a=1\nb=2\ngr\xf6\xdfe=3\n"), Err(NotText { line: 3 }));
-        assert_eq!(decode_lossy(&utf_16("a=1", u16::to_le_bytes)), Err(NotText { line: 1 }));
+        assert_eq!(decode(b"a=1\nb=2\ngr\xf6\xdfe=3\n"), Err(NotText::Malformed(3)));
+        assert_eq!(decode_lossy(&utf_16("a=1", u16::to_le_bytes)), Err(NotText::ZeroByte(1)));
         let mut cut = utf_16("\u{feff}a=1\nb=", u16::to_le_bytes);
         cut.push(b'2');
-        assert_eq!(decode(&cut), Err(NotText { line: 2 }));
+        assert_eq!(decode(&cut), Err(NotText::Malformed(2)));
         assert_eq!(decode_lossy(b"\xfc=1").as_deref(), Ok("\u{fffd}=1"));
     }
 }

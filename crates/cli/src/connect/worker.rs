@@ -142,25 +142,29 @@ fn run_until_stopped(
 }
 
 fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
+    /// The prefixes of the settings of the worker's own clients, and of the tasks' clients.
+    const CLIENTS: [&str; 4] = ["", "producer.", "consumer.", "admin."];
+    const SERVERS: &str = "bootstrap.servers";
     let mut properties = file.map(read_worker_properties).transpose()?.unwrap_or_default();
     let target = Target::of_options(values)?;
-    let servers = properties.get("bootstrap.servers").map(|servers| ("bootstrap.servers", servers));
-    target.check_settings("the worker's file", servers)?;
-    target.check_settings(
-        "--override",
-        values.all(OVERRIDE.long).filter_map(|it| it.split_once('=')),
-    )?;
+    // The clients of the tasks get the profile's login too, so their addresses are also checked.
+    let servers = CLIENTS.iter().filter_map(|client| properties.get(&format!("{client}{SERVERS}")));
+    target.check_settings("the worker's file", servers.map(|servers| (SERVERS, servers)))?;
+    let overrides = values.all(OVERRIDE.long).filter_map(|it| it.split_once('='));
+    let of_any_client = overrides.flat_map(|(key, value)| {
+        CLIENTS.iter().filter_map(move |client| Some((key.trim().strip_prefix(client)?, value)))
+    });
+    target.check_settings("--override", of_any_client)?;
     target.check_cluster()?;
     let login = &target.properties;
     for key in login.names().into_iter().filter(|key| is_connection_key(key)) {
         // As in Kafka, the clients of the tasks do not inherit the worker's settings.
-        let prefixes = ["", "producer.", "consumer.", "admin."];
-        for prefix in if key == "bootstrap.servers" { &prefixes[..1] } else { &prefixes } {
+        for prefix in if key == SERVERS { &CLIENTS[..1] } else { &CLIENTS } {
             properties.set(format!("{prefix}{key}"), login.get(key).unwrap_or_default());
         }
     }
     if !target.servers().is_empty() {
-        properties.set("bootstrap.servers", target.servers());
+        properties.set(SERVERS, target.servers());
     }
     if let Some(port) = values.number::<u16>(PORT.long).map_err(anyhow::Error::msg)? {
         properties.set("listeners", format!("http://127.0.0.1:{port}"));

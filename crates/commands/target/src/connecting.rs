@@ -9,7 +9,7 @@ use process::runtime;
 use terminal::arguments::missing_option;
 use tokio::time::{Instant, timeout};
 
-use crate::{Target, cluster};
+use crate::{ProfileRefusal, Target, cluster};
 
 /// Kafka's tools wait a minute for a first response, which is too long for a person.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,7 +23,9 @@ impl Target {
         let servers =
             self.servers.as_deref().with_context(|| missing_option("bootstrap-server"))?;
         let cluster = Cluster::connect_to(servers, &self.properties).await?;
-        self.profile().map(|profile| profile.check_cluster(&cluster)).transpose()?;
+        if let Some(profile) = self.profile() {
+            profile.check_cluster(&cluster).map_err(ProfileRefusal)?;
+        }
         Ok(cluster)
     }
 

@@ -45,6 +45,11 @@ pub struct Target {
     is_confirmed: bool,
 }
 
+/// A failure to use a profile. It must fail even a tool that exits with 0 after other failures.
+#[derive(Debug, thiserror::Error)]
+#[error(transparent)]
+pub struct ProfileRefusal(anyhow::Error);
+
 /// Where the addresses and the credentials came from.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {

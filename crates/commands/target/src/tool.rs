@@ -10,7 +10,7 @@ use client::Properties;
 use terminal::arguments::{OptionSpec, Values};
 
 use crate::profiles::{Profile, SERVERS, Service, Store, is_connection_key};
-use crate::{Source, Target, cluster, local};
+use crate::{ProfileRefusal, Source, Target, cluster, local};
 
 type Settings = BTreeMap<String, String>;
 
@@ -46,7 +46,10 @@ impl Target {
         pairs: impl IntoIterator<Item = &'a str>,
     ) -> Result<Self> {
         let pairs = cluster::settings_of(pairs)?;
-        Self::combine(values, named_profile(values)?, file, pairs)
+        match named_profile(values).map_err(ProfileRefusal)? {
+            None => Self::combine(values, None, file, pairs),
+            profile => Ok(Self::combine(values, profile, file, pairs).map_err(ProfileRefusal)?),
+        }
     }
 
     fn combine(

@@ -193,6 +193,11 @@ impl CopyError {
 }
 
 impl ObserverOptions {
+    /// Shares these options, with a connector that counts the quorum's traffic for its metrics.
+    pub(crate) fn counted(self) -> Arc<Self> {
+        Arc::new(Self { connector: self.connector.counted(), ..self })
+    }
+
     /// Returns the voter's fixed address if there is one, or else the voter's endpoint on the
     /// controller listener.
     pub(crate) fn address_of(&self, voter: &Voter) -> Option<Address> {

@@ -248,11 +248,7 @@ impl Quorum {
             let state = State::new(raft, schedule, snapshots, checkpoints);
             let replica = LocalReplica::new(identity, disk, log, state);
             let others = voter.map(|voter| voter.others).or(options.observer);
-            let counted = |own: ObserverOptions| ObserverOptions {
-                connector: own.connector.counted(),
-                ..own
-            };
-            Ok(Self::new(replica, config, others.map(counted).map(Arc::new)))
+            Ok(Self::new(replica, config, others.map(ObserverOptions::counted)))
         })
     }
 

@@ -4,9 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::sync::Arc;
 
-use balance::{
-    Broker, BrokerState, DirectoryState, Hold, Move, Placement, Plan, Reason, Scope,
-};
+use balance::{Broker, BrokerState, DirectoryState, Hold, Move, Placement, Plan, Reason, Scope};
 use protocol::health_checks;
 use serde::{Deserialize, Serialize};
 

@@ -242,7 +242,7 @@ fn version(node: &Node, directory: &Path) -> Result<Version> {
     };
     let (text, suggested) = match (fields.read("file", Node::text)?, fields.get("schema")) {
         (Some(path), None) => {
-            let text = terminal::text_file::read(&directory.join(path))
+            let text = terminal::text_file::read(directory.join(path))
                 .map_err(|it| node.error(format!("{it:#}")))?;
             (text, path.rsplit('.').next().and_then(format_of))
         }

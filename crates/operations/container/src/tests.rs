@@ -208,7 +208,7 @@ fn values_come_from_files_and_providers() {
 #[test]
 fn log4j_levels_are_translated() {
     let levels = "KAFKA_LOG4J_ROOT_LOGLEVEL=DEBUG KAFKA_LOG4J_LOGGERS=kafka.controller=FATAL,a=b";
-    check(levels, "KLAMM_LOG=debug,broker::controller=error\n");
+    check(levels, "KLAMM_LOG=debug,controller=error\n");
     check(levels, "invalid log level `a=b`");
     check("KAFKA_LOG4J_ROOT_LOGLEVEL=DEBUG KLAMM_LOG=warn", "KLAMM_LOG=warn\n");
 }

@@ -35,10 +35,8 @@ final class Rules {
         REPLACEMENTS.forEach(replacement -> lists.add("RULE:^CN=(?<name>[^,]*)(,.*)?$/" + replacement + "/"));
         lists.forEach(rules -> NAMES.subList(0, 2).forEach(name -> add(rules, name, false)));
         BACKTRACKING.forEach(value -> add("RULE:^CN=(" + value + ")$/$1/", "CN=kate", true));
-        // Klamm reads these in the syntax of Rust's `regex`.
-        for (String rules : List.of("RULE:^CN=(.*+)$/$1/", "RULE:CN=(?P<a>.*)/$1/")) {
-            table.add(verdict(rules, "CN=kate"), "User:kate", rules, "CN=kate");
-        }
+        add("RULE:^CN=(.*+)$/$1/", "CN=kate", false);
+        add("RULE:CN=(?P<a>.*)/$1/", "CN=kate", false);
     }
 
     private void add(String rules, String name, boolean isRefused) {

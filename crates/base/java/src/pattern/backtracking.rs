@@ -88,6 +88,7 @@ mod tests {
         check(r"\Qa.b\E\p{Alpha}", "a.bc", "axbc");
         check(r"(?!_)[a-z_&&[^x]]++", "a_", "_a");
         check("(?x) a b # comment", "ab", "a b");
+        check("(?x)a{1, 2}", "aa", "aaa");
         check(r"[a\-z~~\&\&]+", "a-~&", "b");
         check("[[:alpha:]]", ":", "b");
         check(r".*(?<!-(dlq|retry-\d+))", "a-retry", "a-retry-12");

@@ -129,13 +129,14 @@ impl<'a> Translator<'a> {
     fn quantifier(&mut self, first: char) -> Result<()> {
         self.output.push(first);
         if first == '{' {
-            let bounds = self.until('}').ok_or("Illegal repetition")?;
-            let (low, high) = bounds.split_once(',').unwrap_or((bounds, ""));
+            let mut bounds = self.until('}').ok_or("Illegal repetition")?.to_owned();
+            bounds.retain(|it| !(self.flags.has_comments && it.is_ascii_whitespace()));
+            let (low, high) = bounds.split_once(',').unwrap_or((&bounds, ""));
             let count = |text: &str| text.parse::<u32>().ok().filter(|_| !text.starts_with('+'));
             if count(low).is_none() || (!high.is_empty() && count(high) < count(low)) {
                 return Err("Illegal repetition");
             }
-            self.output.extend([bounds, "}"]);
+            self.output.extend([&bounds, "}"]);
         }
         if !self.copy_any(&["?"]) && self.skip("+") {
             match self.target {

@@ -21,6 +21,8 @@ fn the_current_profile_selects_the_cluster_of_short_commands_only() {
     }
     machine.out("topics --profile prod list");
     machine.out("metadata-quorum --profile prod describe --status");
+    machine.out("get-offsets --profile prod --topic remote");
+    machine.refuses("", "consumer-groups --list --profile prdo", "did you mean prod?");
     machine.refuses("", "topics delete remote", "pass --profile prod or --yes");
     machine.refuses("", "topics list --profile prdo", "did you mean prod?");
     machine.refuses("", &format!("topics list --profile prod -b {}", machine.address), "prod");
@@ -33,6 +35,9 @@ fn the_current_profile_selects_the_cluster_of_short_commands_only() {
     let text = machine.stage.directory.read("profiles.json");
     std::fs::write(&file, text.replace(&remote.address, &machine.address)).unwrap();
     machine.refuses("", "topics list", "now belongs to the cluster");
+    for tool in ["consumer-groups", "share-groups", "streams-groups"] {
+        machine.refuses("", &format!("{tool} --list --profile prod"), "now belongs to the cluster");
+    }
     std::fs::write(&file, "{").unwrap();
     machine.refuses("", "topics list", "profiles.json");
 }
@@ -55,6 +60,13 @@ fn the_secrets_of_a_profile_stay_with_its_addresses() {
     let weaker = "--topic hello --command-property security.protocol=SASL_PLAINTEXT";
     let arguments = format!("console-consumer --profile klamm-cluster {weaker}");
     machine.refuses("", &arguments, "disagree about security.protocol");
+    for (setting, refusal) in [
+        ("producer.bootstrap.servers=127.0.0.1:1", "--override names 127.0.0.1:1"),
+        ("admin.security.protocol=SASL_PLAINTEXT", "disagree about security.protocol"),
+    ] {
+        let arguments = format!("connect start --profile klamm-cluster --override {setting}");
+        machine.refuses("", &arguments, refusal);
+    }
 }
 
 #[test]

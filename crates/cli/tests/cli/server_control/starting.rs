@@ -82,7 +82,7 @@ fn the_terminal_that_goes_takes_no_node_in_the_background_along() {
 #[test]
 fn a_complaint_with_a_zero_byte_is_not_taken_for_readiness() {
     let stage = Stage::new("daemon-zero");
-    let config = "process.roles=broker\0,controller\nnode.id=1\n";
+    let config = "process.roles=broker\\u0000,controller\nnode.id=1\n";
     stage.directory.write("server.properties", config);
     let failed = stage.server("start -daemon server.properties").failed();
     let expected = "Invalid value broker\\0 for configuration process.roles: ";

@@ -45,7 +45,7 @@ impl Lines {
     ///
     /// # Errors
     /// Fails if the input cannot be read.
-    pub fn next(&mut self) -> io::Result<Next> {
+    pub fn try_next(&mut self) -> io::Result<Next> {
         loop {
             if let Some(line) = self.splitter.next() {
                 return Ok(Next::Line(line));
@@ -200,7 +200,7 @@ mod tests {
         let mut lines = Lines::of(io::Cursor::new(text));
         let mut count = 0;
         loop {
-            match lines.next().unwrap() {
+            match lines.try_next().unwrap() {
                 Next::Line(line) => {
                     assert_eq!(line, b"0123456789");
                     count += 1;

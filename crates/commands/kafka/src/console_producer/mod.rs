@@ -153,7 +153,7 @@ impl LineSender {
             write!(out, ">").and_then(|()| out.flush())?;
         }
         loop {
-            match self.lines.next().context(READ)? {
+            match self.lines.try_next().context(READ)? {
                 Next::Line(line) => return Ok(Some(line)),
                 Next::End => return Ok(None),
                 Next::Nothing => {}

@@ -75,14 +75,14 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Prints the failure of a group tool. Argument errors and I/O errors are returned instead.
+/// Prints the failure of a group tool. Errors of arguments, profiles and I/O are returned instead.
 pub(super) fn report_failure(
     kind: &str,
     error: anyhow::Error,
     refuse: impl Fn(&str) -> anyhow::Error,
     out: &mut dyn Output,
 ) -> Result<()> {
-    if error.is::<io::Error>() {
+    if error.is::<io::Error>() || error.is::<target::ProfileRefusal>() {
         return Err(error);
     }
     match error.downcast_ref::<Exception>() {

@@ -242,7 +242,8 @@ mod tests {
         check("1h30m", 5400);
         check("2d", 172_800);
         check("1d12H", 129_600);
-        for bad in ["5 minutes", "h", "1x", "-1h", ""] {
+        check("5 minutes", 300);
+        for bad in ["08:00:00", "h", "1x", "-1h", ""] {
             assert_eq!(duration(bad), None, "{bad}");
         }
     }

@@ -15,7 +15,7 @@ use inspection::listed_offsets;
 use process::runtime;
 use protocol::address::split_host_port;
 use target::cluster::{self, FirstCall};
-use terminal::arguments::jopt::{Parsed, Tool, parse};
+use terminal::arguments::jopt::{Parsed, Tool, parse_call};
 use terminal::arguments::{OptionSpec, print_version};
 use terminal::call::Call;
 use terminal::json_line::Object;
@@ -68,7 +68,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     if call.arguments.is_empty() {
         return Err(TOOL.refusal(&call.program, TOOL.about).into());
     }
-    let outcome = match parse(TOOL.options, &call.arguments) {
+    let outcome = match parse_call(&call.program, TOOL.options, &call.arguments) {
         Err(message) => Err(anyhow!(message)),
         Ok(_) => {
             let parsed = TOOL.read(&call.program, &call.arguments)?;

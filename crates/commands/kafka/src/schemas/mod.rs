@@ -89,8 +89,9 @@ pub(crate) fn format_of(class: &str, kind: &str) -> Option<Format> {
 pub(crate) fn with_registry(mut properties: Properties, target: &Target) -> Result<Properties> {
     let Some(settings) = target.registry_settings() else { return Ok(properties) };
     let names = properties.names();
-    // A profile's credentials are only for the profile's own registry.
-    let has_url = names.iter().any(|name| name.ends_with("schema.registry.url"));
+    // A profile's credentials are only for the profile's own registry. The URL without a prefix is
+    // checked below, but the URL of a key or a value may name any registry.
+    let has_url = names.iter().any(|name| name.ends_with(".schema.registry.url"));
     let names = names.into_iter().filter(|name| is_connection_key(name));
     let given = names.map(|name| (name, properties.get(name).unwrap_or_default()));
     target.check_settings("the command line", given)?;

@@ -146,7 +146,7 @@ async fn send(
     }
     let (mut lines, mut number) = (Lines::of(io::stdin()), 0);
     loop {
-        let line = match lines.next().context("read standard input")? {
+        let line = match lines.try_next().context("read standard input")? {
             Next::Line(line) => line,
             Next::End => return Ok(()),
             Next::Nothing => {

@@ -90,11 +90,12 @@ fn print_time(units: i64, digits: u32) -> String {
 }
 
 fn parse_timestamp(text: &str, digits: u32) -> Option<i64> {
-    let (whole, rest) = text.split_once('.').unwrap_or((text, ""));
+    let (whole, rest) = text.split_once(['.', ',']).unwrap_or((text, ""));
     let zone = rest.trim_start_matches(|it: char| it.is_ascii_digit());
     let fraction = rest[..rest.len() - zone.len()].trim_end_matches('0');
     let width = Some(digits as usize).filter(|width| fraction.len() <= *width)?;
     let fraction: i128 = format!("{fraction:0<width$}").parse().ok()?;
-    let seconds = moment_ms(&format!("{whole}{zone}")).filter(|_| !zone.contains('.'))? / 1000;
+    let seconds =
+        moment_ms(&format!("{whole}{zone}")).filter(|_| !zone.contains(['.', ',']))? / 1000;
     (i128::from(seconds) * 10_i128.pow(digits) + fraction).try_into().ok()
 }

@@ -244,6 +244,10 @@ fn readable_json_has_times_and_decimals_as_people_write_them() {
         schema.encode_readable_json(&[], json, &mut bytes).unwrap();
         assert_eq!(schema.to_readable_json(&payload(&bytes)).unwrap(), json);
     }
+    let (micros, mut bytes) = (avro("long", "timestamp-micros"), Vec::new());
+    micros.encode_readable_json(&[], r#""1969-12-31T23:59:59,5Z""#, &mut bytes).unwrap();
+    let read = micros.to_readable_json(&payload(&bytes)).unwrap();
+    assert_eq!(read, r#""1969-12-31T23:59:59.500000Z""#);
     let precise = r#""2027-01-31T08:00:00.0001Z""#;
     let refused = avro("long", "timestamp-millis").encode_json(&[], precise, &mut Vec::new());
     assert!(refused.unwrap_err().to_string().contains("such as 1970-01-01T00:00:00.001Z"));

@@ -153,7 +153,8 @@ impl<K: Serde, V: Serde, W: Serde, R: Data> Processor<K, V> for JoinSide<K, V, W
             let unmatched = context.share(name, Mutex::new(unmatched));
             protocol::mutant!(tasks_share_the_stream_time_of_a_join: unmatched = {
                 // All tasks of one topology have the same allocation of the name.
-                static ALL: Mutex<Vec<(Arc<str>, Arc<Mutex<Unmatched>>)>> = Mutex::new(Vec::new());
+                type Named = (Arc<str>, Arc<Mutex<Unmatched>>);
+                static ALL: Mutex<Vec<Named>> = Mutex::new(Vec::new());
                 let mut all = lock(&ALL);
                 all.push((Arc::clone(name), Arc::clone(&unmatched)));
                 let first = all.iter().find(|it| Arc::ptr_eq(&it.0, name));
