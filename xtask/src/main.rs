@@ -66,7 +66,7 @@ const USAGE: &str = "usage: cargo xtask <chore>
                            check or store the allocations and system calls per record; needs strace
   bench [--rounds N] [--kafka-rounds N] [--stall-repeats N] [--only SCENARIO,...] [--quick]
         [--page [--all]] [--program PATH [--commit ID]] [--null PATH]
-        [txn | cluster | rates | neighbors | failover | client | streams | connect]
+        [txn | cluster | rates | neighbors | failover | client | streams | connect | limit]
         [zookeeper | console | groups | schemas | tiered | --scale]
         [balance | fsync | --recovery | --again]
                            measure beside Apache Kafka; needs Java 17, Maven, Go

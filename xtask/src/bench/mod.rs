@@ -240,6 +240,12 @@ fn measure_visits(bench: &Bench, options: &Options, record: &mut Record) -> Resu
         }
         Chosen::Failover => bench.rounds(options, failover::visit, record)?,
         Chosen::Fsync => bench.rounds(options, fsync::visit, record)?,
+        Chosen::Limit => {
+            let visit = |bench: &Bench, it, keep: Keep| {
+                visit(bench, it, &mut |name, figures| keep(&format!("limit-{name}"), figures))
+            };
+            bench.rounds(options, visit, record)?;
+        }
         Chosen::Balance => scripts::measure_balance(bench, options, record)?,
         Chosen::Connect => {
             let visit = |bench: &Bench, it, keep: Keep| CONNECT.visit(bench, None, it, keep);

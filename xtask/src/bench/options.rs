@@ -28,6 +28,8 @@ pub(super) enum Chosen {
     Neighbors,
     /// Three nodes of which one fails, in rounds.
     Failover,
+    /// The null server alone, which shows the limit of the machine, in rounds.
+    Limit,
     /// One node with and without fsync, in rounds.
     Fsync,
     /// The balancer's plans, a drain, and the cost of watching a cluster.
@@ -167,6 +169,7 @@ impl Options {
                 "--commit" => options.commit = Some(value()?.clone()),
                 "--null" => options.null = Some(value()?.into()),
                 "--all" => options.has_all_servers = true,
+                "limit" => options.choose(Chosen::Limit)?,
                 "fsync" => options.choose(Chosen::Fsync)?,
                 "balance" => options.choose(Chosen::Balance)?,
                 "client" => options.choose(Chosen::Clients)?,
@@ -260,10 +263,10 @@ impl Options {
             let is_id = !id.is_empty() && id.bytes().all(|byte| byte.is_ascii_hexdigit());
             ensure!(is_id, "read --commit: `{commit}` is not a commit id");
         }
-        let can_compare = !matches!(self.chosen, Chosen::Clients | Chosen::Nothing);
+        let can_compare = !matches!(self.chosen, Chosen::Clients | Chosen::Limit | Chosen::Nothing);
         ensure!(
             self.beside.is_none() || can_compare,
-            "read --beside: it is not for client and --again"
+            "read --beside: it is not for client, limit and --again"
         );
         Ok(())
     }
@@ -274,12 +277,15 @@ impl Options {
 
     /// The servers that are measured, in the order of the first round.
     pub(super) fn servers(&self) -> Vec<Server> {
+        if self.chosen == Chosen::Limit {
+            return vec![Server::Null];
+        }
         let has_kafka = !matches!(self.chosen, Chosen::Clients | Chosen::Console);
         let has_null = matches!(self.chosen, Chosen::Rounds | Chosen::Cluster | Chosen::Rates);
-        // The pages show the null server only beside one node.
-        let is_shown = !self.writes_page || self.chosen == Chosen::Rounds;
-        let wants_null =
-            self.has_all_servers || self.null.is_some() || (self.beside.is_none() && is_shown);
+        // The pages show the null server only in its own table.
+        let wants_null = self.has_all_servers
+            || self.null.is_some()
+            || (self.beside.is_none() && !self.writes_page);
         let servers = [
             (has_kafka && self.kafka_rounds > 0).then_some(Server::Kafka),
             Some(Server::Klamm),
@@ -300,7 +306,7 @@ impl Options {
             is_first,
             "read arguments: one of txn, cluster, rates, neighbors, failover, client, \
              streams, connect, console, zookeeper, groups, schemas, tiered, balance, \
-             fsync, --recovery, --scale, --again"
+             fsync, limit, --recovery, --scale, --again"
         );
         self.chosen = chosen;
         Ok(())
@@ -345,7 +351,8 @@ mod tests {
         assert_eq!(servers("cluster --beside a --program b"), [Klamm, Beside]);
         assert_eq!(servers("cluster --beside a --null b"), [Klamm, Beside, Null]);
         assert_eq!(servers("rates --beside a --page"), [Kafka, Klamm, Beside]);
-        assert_eq!(servers("--page"), [Kafka, Klamm, Null]);
+        assert_eq!(servers("--page"), [Kafka, Klamm]);
+        assert_eq!(servers("limit --page"), [Null]);
         assert_eq!(servers("cluster --page"), [Kafka, Klamm]);
         assert_eq!(servers("cluster --page --all"), [Kafka, Klamm, Null]);
         assert_eq!(servers("txn --beside a --all"), [Kafka, Klamm, Beside]);

@@ -132,18 +132,15 @@ fn medians(results: &Results, table: &Table) -> String {
     text
 }
 
-/// The manual's table of Klamm beside the null server, which shows the limit of the machine.
+/// The manual's table of the null server, which shows the limit of the machine.
 fn limit(results: &Results) -> String {
     let line = |cells: [&str; 3]| shown(cells, [true; 3]);
-    let mut text = line(["one node", "Klamm", "null server"]) + &line(["---"; 3]);
-    for scenario in ["produce", "consume"] {
-        for (measure, title, decimals) in
-            [("cpu_s_per_gb", "CPU per GB, s", 2), ("mb_per_s", "MB/s", 0)]
-        {
-            let [ours, null] = [Server::Klamm, Server::Null]
-                .map(|server| median(results.summary(scenario, server.name(), measure), decimals));
-            text.push_str(&line([&format!("{scenario}: {title}"), &ours, &null]));
-        }
+    let mut text = line(["workload", "CPU per GB, s", "MB/s"]) + &line(["---"; 3]);
+    for (scenario, title) in [("limit-produce", "producing"), ("limit-consume", "consuming")] {
+        let [cpu, rate] = [("cpu_s_per_gb", 2), ("mb_per_s", 0)].map(|(measure, decimals)| {
+            median(results.summary(scenario, Server::Null.name(), measure), decimals)
+        });
+        text.push_str(&line([title, &cpu, &rate]));
     }
     text
 }

@@ -115,7 +115,7 @@ mod tests {
     use super::*;
 
     const TABLE: &str = "[soak]\ns | 1\n[rotation]\na | 1\nb | 1\nc | 1\nd | 1\n\
-        e | 1 | | | x\nf | 1 | | | x\ng | 1 | | | x/y docs\n[always]\nz | 1";
+        e | 1 | | | | x\nf | 1 | | | | x\ng | 1 | | | | x/y docs\n[always]\nz | 1";
 
     /// The commands of each priority. The checks are given in the order of the table.
     fn groups(plan: &[Planned<'_>]) -> Vec<String> {

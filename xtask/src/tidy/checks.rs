@@ -89,7 +89,7 @@ mod tests {
     #[test]
     fn a_missing_folder_is_found() {
         let expected = ["`compat a` names the missing folder crates/b"];
-        assert_eq!(found("[soak]\ncompat a | 1 | | | crates/b"), expected);
+        assert_eq!(found("[soak]\ncompat a | 1 | | | | crates/b"), expected);
     }
 
     #[test]
