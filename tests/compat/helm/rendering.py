@@ -89,9 +89,9 @@ def check_identity() -> None:
 
 
 def check_without_lookup() -> None:
-    """`helm template` cannot tell a new cluster from an old one, so it enables neither healing nor hooks by default."""
+    """`helm template` cannot look at the cluster, so it enables no hooks by default. The brokers still heal."""
     objects = render({})
-    expect("a mode of the balancer", "balancer" in find(objects, "ConfigMap", "broker")["data"]["server.properties"], False)
+    expect("healing", "klamm.balancer.mode=heal" in find(objects, "ConfigMap", "broker")["data"]["server.properties"], True)
     expect("Jobs", [each for each in objects if each["kind"] == "Job"], [])
     objects = render(YAML(typ="safe").load(ALL_VALUES) | {"scaleDown": {"jobs": "always"}})
     [peer] = find(objects, "NetworkPolicy", "klamm")["spec"]["ingress"][0]["from"]

@@ -37,7 +37,7 @@ def cub_and_curl_wait_for_a_registry(engine: Engine) -> None:
     expect("cub without a registry", kafka.try_exec("cub", "sr-ready", "registry", 8081, 1).returncode, 1)
     expect("cub without a timeout", kafka.try_exec("cub", "sr-ready", "registry", 8081).returncode, 2)
     retry = ["--retry", 100, "--retry-delay", 1, "--retry-connrefused"]
-    commands = [["cub", "sr-ready", "registry", 8081, 100], ["curl", "--fail", *retry, "--url", "http://registry:8081/subjects"]]
+    commands = [["cub", "sr-ready", "registry", 8081, 100], ["curl", "-fsS", *retry, "--url", "http://registry:8081/subjects"]]
     waiting = [kafka.spawn(*command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE) for command in commands]
     # Each command reports its first failed attempt.
     for process in waiting:
