@@ -132,15 +132,13 @@ fn medians(results: &Results, table: &Table) -> String {
     text
 }
 
-/// The manual's table of the null server, which shows the limit of the machine.
+/// The manual's table of the null server. It has one thread, so its throughput is not a limit.
 fn limit(results: &Results) -> String {
-    let line = |cells: [&str; 3]| shown(cells, [true; 3]);
-    let mut text = line(["workload", "CPU per GB, s", "MB/s"]) + &line(["---"; 3]);
+    let line = |cells: [&str; 2]| shown(cells, [true; 2]);
+    let mut text = line(["workload", "CPU per GB, s"]) + &line(["---"; 2]);
     for (scenario, title) in [("limit-produce", "producing"), ("limit-consume", "consuming")] {
-        let [cpu, rate] = [("cpu_s_per_gb", 2), ("mb_per_s", 0)].map(|(measure, decimals)| {
-            median(results.summary(scenario, Server::Null.name(), measure), decimals)
-        });
-        text.push_str(&line([title, &cpu, &rate]));
+        let cpu = median(results.summary(scenario, Server::Null.name(), "cpu_s_per_gb"), 2);
+        text.push_str(&line([title, &cpu]));
     }
     text
 }
