@@ -50,7 +50,7 @@ pub struct Target {
 #[error(transparent)]
 pub struct ProfileRefusal(anyhow::Error);
 
-/// Where the addresses and the credentials came from.
+/// The origin of the addresses and the credentials.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Source {
     /// A profile that the command line names, or that was generated for the cluster on this

@@ -1,5 +1,5 @@
 //! Reads the JSON input files of Kafka's tools, with those tools' messages for missing fields and
-//! wrong types. An error also carries its line and field, which [`report_place`] prints after
+//! wrong types. An error also carries its line and field, which `report_place` prints after
 //! Kafka's message.
 
 mod place;
