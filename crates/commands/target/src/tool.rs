@@ -134,12 +134,12 @@ impl Target {
             is_connection_key(key)
                 && Service::of_key(key).is_none_or(|service| self.endpoint(service).is_some())
         };
-        let own = settings
+        // A key may repeat, for example for each client of a worker, so check every value.
+        settings
             .into_iter()
-            .map(|(key, value)| (key.trim(), value))
-            .filter(|(key, _)| is_of_profile(key));
-        let own = own.map(|(key, value)| (key.to_owned(), value.to_owned()));
-        profile.clone().add_file(source, own.collect())
+            .map(|(key, value)| (key.trim().to_owned(), value.to_owned()))
+            .filter(|(key, _)| is_of_profile(key))
+            .try_for_each(|setting| profile.clone().add_file(source, [setting].into()))
     }
 }
 
@@ -204,6 +204,14 @@ mod tests {
         for key in ["bootstrap.servers", " bootstrap.servers", "bootstrap.servers "] {
             assert!(target.check_settings("--override", [(key, "other:1")]).is_err(), "{key}");
         }
+    }
+
+    #[test]
+    fn a_later_setting_does_not_hide_an_earlier_one_with_the_same_key() {
+        let target = target("klamm connect start", "--profile prod", "", "").unwrap();
+        let check = |all: [&str; 2]| target.check_settings("a file", all.map(|it| (SERVERS, it)));
+        assert!(check(["prod:1", "prod:1"]).is_ok());
+        assert!(check(["other:1", "prod:1"]).is_err());
     }
 
     #[test]
