@@ -10,7 +10,7 @@ use connect::api::ConfigMap;
 use connect::{ConnectorDefinition, Worker, WorkerMode, WorkerSetup, read_worker_properties};
 use process::control::OVERRIDE;
 use process::{Control, Launch, Presence, Starter, WORKER_PROCESS_NAME, environment};
-use target::profiles::is_connection_key;
+use target::profiles::{SERVERS, is_connection_key};
 use target::{Target, local};
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
@@ -144,7 +144,6 @@ fn run_until_stopped(
 fn properties(file: Option<&Path>, values: &Values) -> Result<ConfigMap> {
     /// The prefixes of the settings of the worker's own clients, and of the tasks' clients.
     const CLIENTS: [&str; 4] = ["", "producer.", "consumer.", "admin."];
-    const SERVERS: &str = "bootstrap.servers";
     let mut properties = file.map(read_worker_properties).transpose()?.unwrap_or_default();
     let target = Target::of_options(values)?;
     // The clients of the tasks get the profile's login too, so their addresses are also checked.
