@@ -68,7 +68,9 @@ def hold_first_update(release: Release, load: Load) -> None:
     pod = release.broker(2)
     pod.container.wait_until("serves clients", lambda: pod.get("metrics", "/ready")[0] == 200)
     probe = ["sh", "-c", r'printf "GET /caught-up HTTP/1.0\r\n\r\n" | nc localhost 9404']
-    pod.container.wait_until("reports its lag", lambda: f"not in the ISR of {TOPIC}-0 and 5 more" in pod.container.exec(*probe))
+    # The balancer creates its topic at its first survey, which may come before or after the update.
+    lags = [f"not in the ISR of {TOPIC}-0 and 5 more", "not in the ISR of _klamm_balancer-0 and 6 more"]
+    pod.container.wait_until("reports its lag", lambda: any(lag in pod.container.exec(*probe) for lag in lags))
     release.reconcile()
     change_block(pod, "delete")
 
@@ -139,7 +141,7 @@ def reinstallation(release: Release) -> None:
     for external, host in [({"host": "kafka-{id}.example"}, "kafka-0.example"), ({"hosts": ["fd00::1"]}, "fd00::1")]:
         release.upgrade(SINGLE_NODE | {"external": {"enabled": True, "port": 443} | external})
         found = metadata(f"{release.broker(0).host.address}:9095")
-        expect("topics and address", (list(found.topics), found.brokers[0].host, found.brokers[0].port), ([TOPIC], host, 443))
+        expect("topics and address", (TOPIC in found.topics, found.brokers[0].host, found.brokers[0].port), (True, host, 443))
 
 
 def check_isr_before_updates(release: Release) -> list[str]:
