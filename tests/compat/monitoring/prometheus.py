@@ -28,6 +28,8 @@ FAULTS = {
     "KlammUncleanLeaderElection": ("kafka_controller_controllerstats_uncleanleaderelections_total", "3+0", "3+1"),
     "KlammLogDirectoryOffline": ("kafka_log_logmanager_logdirectoryoffline", "0+0", "1+0"),
     "KlammLogDirectoryFull": ("klamm_log_directory_full", "0+0", "1+0"),
+    "KlammLogDirectoryFilling": ("klamm_log_directory_free_bytes", "250+0", "250-1"),
+    "KlammGroupStuck": ("klamm_group_stuck_partitions", "0+0", "1+0"),
     "KlammStorageFindings": ("klamm_storage_findings", "0+0", "1+0"),
     "KlammUncleanablePartitions": ("kafka_log_logcleanermanager_uncleanable_partitions_count", "0+0", "1+0"),
     "KlammHangingTransactions": (f"{REPLICAS}partitionswithlatetransactionscount", "0+0", "1+0"),
@@ -42,7 +44,7 @@ def check_alerts(scratch: Path) -> None:
     if not shutil.which("promtool") or not shutil.which("prometheus"):
         raise Failure("install prometheus and promtool, from Debian's package prometheus")
     expect("tested alerts", sorted(FAULTS), sorted(rule["alert"] for rule in RULES))
-    healthy = {name: values for name, values, _ in FAULTS.values()} | {"process_max_fds": "100+0"}
+    healthy = {name: values for name, values, _ in FAULTS.values()} | {"process_max_fds": "100+0", "klamm_log_directory_size_bytes": "1000+0"}
     tests = []
     for alert, (faulty_name, _, faulty_values) in FAULTS.items():
         inputs = (healthy | {faulty_name: faulty_values}).items()
@@ -76,10 +78,10 @@ class Prometheus(Process):
             until(f"{query} has a result", lambda query=query: self._query(query))
 
     def wait_for_alerts(self, *names: str) -> None:
-        """Waits until exactly these are pending or firing. The machine's load is not under test."""
+        """Waits until exactly these are pending or firing. The machine's load and its free space are not under test."""
 
         def are_active() -> bool:
-            active = {each["alertname"] for each in self._query("ALERTS")} - {"KlammRequestThreadsBusy"}
+            active = {each["alertname"] for each in self._query("ALERTS")} - {"KlammRequestThreadsBusy", "KlammLogDirectoryFilling"}
             if active != set(names):
                 raise NotYet(str(active))
             return True

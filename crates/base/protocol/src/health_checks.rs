@@ -139,6 +139,8 @@ checks! {
     QUEUE_BLOCKED = "queue-blocked", [Warning], "docs/operate/queues.md",
         "A share group has reached its limit of records in flight, and its workers finish none of \
          them.";
+    QUEUE_CANNOT_START = "queue-cannot-start", [Warning], "docs/operate/queues.md",
+        "A share group has workers, but the brokers cannot create the topic that stores its state.";
     FAILING_JOBS = "failing-jobs", [Critical, Warning], "docs/operate/queues.md",
         "The workers of a share group fail on some records again and again, and the broker keeps \
          delivering those records. The finding is critical if they are so many that the partition \
@@ -167,6 +169,9 @@ checks! {
     SAVED_RECORDS = "saved-records", [Info], "docs/operate/durability.md",
         "A broker has saved records that were never replicated, because it cannot tell whether \
          the later elections were clean.";
+    GROUP_STUCK = "group-stuck", [Info], "docs/operate/stuck-consumer.md",
+        "The members of a group have committed no progress in a partition for two minutes, \
+         although records are waiting. The brokers are not at fault, so a restart may continue.";
     SINGLE_REPLICA_TOPICS = "single-replica-topics", [Info], "docs/operate/growth.md",
         "A topic has only one replica, although the cluster has several brokers.";
     REASSIGNMENTS = "reassignments", [Info], "docs/operate/reassignment.md",

@@ -70,7 +70,8 @@ impl Findings {
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count
     /// omits informational notes, and the findings about groups and about the balancer.
     pub fn count(&self) -> usize {
-        const OMITTED: [&str; 5] = [
+        const OMITTED: [&str; 6] = [
+            health_checks::QUEUE_CANNOT_START,
             health_checks::QUEUE_BLOCKED,
             health_checks::FAILING_JOBS,
             health_checks::DEAD_LETTERS_DROPPED,

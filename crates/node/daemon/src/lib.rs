@@ -18,6 +18,7 @@ pub mod formatting;
 mod host_name;
 pub mod log_levels;
 pub mod metadata_files;
+mod monitor;
 pub mod node_files;
 mod occupants;
 mod own_access;

@@ -25,6 +25,7 @@ use terminal::signals::{Signals, StopSignal};
 use crate::arguments::{self, Parsed, StartArguments};
 use crate::balancer::Balancer;
 use crate::consoles::NodeConsole;
+use crate::monitor::Monitor;
 use crate::occupants::name_occupant;
 use crate::start::{Prepared, Process};
 use crate::{OwnNode, START, presence};
@@ -133,7 +134,7 @@ impl Running<'_> {
         let own = OwnNode::new(&config, &serving);
         self.presence.publish_ready(Some(serving));
         (self.on_ready)(&own);
-        let balancer = Balancer::start(&node, own);
+        let helpers = (Monitor::start(&node, own.clone()), Balancer::start(&node, own));
         if cfg!(debug_assertions) {
             tracing::info!("{UNOPTIMIZED}");
         }
@@ -176,7 +177,7 @@ impl Running<'_> {
                 }
             }
         };
-        drop((conditions, balancer));
+        drop((conditions, helpers));
         self.presence.publish_stopping();
         process::notify_systemd(&[NotifyState::Stopping, NotifyState::Status("shutting down")]);
         match &caught {

@@ -34,6 +34,12 @@ pub async fn positions(
     Ok(offsets.map(|(partition, committed)| (partition, committed.offset)).collect_map())
 }
 
+/// Returns the topics that the members of a group read, or are about to read.
+pub(crate) fn assigned_topics(group: ConsumerGroupDescription) -> BTreeSet<String> {
+    let assigned = group.members.into_iter().flat_map(|it| [it.assignment, it.target_assignment]);
+    assigned.flatten().flatten().map(|partition| partition.topic).collect_set()
+}
+
 /// A client for the groups of a cluster.
 pub struct ClusterGroups {
     admin: Admin,

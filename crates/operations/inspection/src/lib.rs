@@ -14,6 +14,8 @@ pub mod connector_resources;
 pub mod connector_secrets;
 pub mod coordinator_log;
 pub mod failure;
+mod first_batches;
+pub mod group_lag;
 pub mod groups;
 pub mod listed_offsets;
 pub mod offset_reset;

@@ -105,6 +105,25 @@ groups:
           summary: Log directory {{ $labels.logdirectory }} of {{ $labels.instance }} is full
           description: Enlarge the disk, lower the retention or delete topics.
 
+      - alert: KlammLogDirectoryFilling
+        expr: |-
+          predict_linear(klamm_log_directory_free_bytes{job=~"klamm.*"}[6h], 86400) < 0
+          and klamm_log_directory_free_bytes{job=~"klamm.*"} / klamm_log_directory_size_bytes{job=~"klamm.*"} < 0.3
+          unless klamm_log_directory_full{job=~"klamm.*"} == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Log directory {{ $labels.logdirectory }} of {{ $labels.instance }} will be full within a day
+          description: Enlarge the disk, lower the retention or add brokers.
+
+      - alert: KlammGroupStuck
+        expr: max by (namespace, job, group) (max_over_time(klamm_group_stuck_partitions{job=~"klamm.*"}[2m])) > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} of cluster {{ $labels.job }} makes no progress in {{ $value }} partitions
+          description: Run `klamm cluster health`, which names the record that the consumers have not passed.
+
       - alert: KlammStorageFindings
         expr: klamm_storage_findings{job=~"klamm.*"} > 0
         for: 5m

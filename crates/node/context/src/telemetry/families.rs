@@ -260,6 +260,10 @@ families! {
          0.";
     STORAGE_FINDINGS, Gauge, "klamm_storage_findings",
         "Problems of this broker's disks and records that klamm cluster health reports.";
+    LOG_DIRECTORY_FREE_BYTES, Gauge, "klamm_log_directory_free_bytes",
+        "Usable space on the disk of the log directory (label logdirectory).";
+    LOG_DIRECTORY_SIZE_BYTES, Gauge, "klamm_log_directory_size_bytes",
+        "Total space on the disk of the log directory (label logdirectory).";
     BALANCER_MOVES, Gauge, "klamm_balancer_pending_moves",
         "Moves that the balancer has started or queued. Only the running broker with the lowest \
          id reports the balancer's state, and the other brokers report 0.";
@@ -298,6 +302,12 @@ families! {
         "Always 0: dead groups are removed immediately.";
     NUM_OFFSETS, Gauge, "kafka_coordinator_group_groupmetadatamanager_numoffsets",
         "Committed offsets of the groups that this broker coordinates.";
+    GROUP_LAG_RECORDS, Gauge, "klamm_group_lag_records",
+        "Offsets of a topic after the committed offsets of a group.";
+    GROUP_LAG_SECONDS, Gauge, "klamm_group_lag_seconds",
+        "Age of the oldest record of a topic that a group has not read; 0 if there is none.";
+    GROUP_STUCK_PARTITIONS, Gauge, "klamm_group_stuck_partitions",
+        "Partitions in which the members of a group have left a record unread for two minutes.";
     GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_group_count",
         "Groups that this broker coordinates, by protocol: classic, consumer, share, streams.";
     CONSUMER_GROUP_COUNT, Gauge, "kafka_server_group_coordinator_metrics_consumer_group_count",

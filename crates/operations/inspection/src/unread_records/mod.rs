@@ -16,7 +16,6 @@
 //!   with the brokers and with the distinct values of `retention.ms`.
 //! - Brokers that did not respond to the snapshot get no request. Other checks report them.
 
-mod first_batches;
 mod positions;
 mod retention;
 
@@ -29,7 +28,7 @@ use protocol::{Collect, health_checks};
 
 use crate::findings::{Finding, Severity};
 use crate::listed_offsets::{self, some_names};
-use crate::{Snapshot, describe_log_dirs};
+use crate::{Snapshot, describe_log_dirs, first_batches};
 use positions::{Position, Positions};
 use retention::{Danger, Extent, Retention};
 
@@ -80,12 +79,16 @@ impl<'a> Check<'a> {
         });
         self.retain_assigned(&mut positions).await;
         let mut groups = BTreeMap::new();
-        for (partition, position, batch) in self.first_batches(positions).await {
+        let leader_of = |partition: &_| self.responding_leader(partition).map(|(id, _)| id);
+        let (found, failure) = first_batches::find(self.admin, positions, leader_of).await;
+        self.succeeded(failure.map_or(Ok(()), Err));
+        for (partition, group, batch) in found {
+            let Some(batch) = batch else { continue };
             let age_ms = batch.timestamp_ms.map(|it| self.now_ms.saturating_sub(it));
             let extent = &extents[&partition];
             if let Some(danger) = retentions[&partition.topic].danger(extent, batch.offset, age_ms)
             {
-                let group = groups.entry(position.group.id.clone());
+                let group = groups.entry(group.id.clone());
                 group.or_insert((danger, Vec::new())).1.push(partition);
             }
         }

@@ -12,14 +12,13 @@ use protocol::generated::describe_share_group_offsets_request as offsets_request
 use protocol::{Collect, ErrorCode};
 
 use super::{Check, Offsets, retain};
+use crate::first_batches;
+use crate::group_lag::has_members;
+use crate::groups::assigned_topics;
 
 pub(super) type Positions = BTreeMap<TopicPartition, Vec<Position>>;
 
-pub(super) struct Position {
-    pub(super) group: Arc<Group>,
-    /// The first offset that the group has not finished.
-    pub(super) offset: i64,
-}
+pub(super) type Position = first_batches::Position<Arc<Group>>;
 
 pub(super) struct Group {
     pub(super) id: String,
@@ -68,7 +67,7 @@ impl Check<'_> {
             let group = Arc::new(Group { id, kind });
             for (partition, offset) in offsets {
                 if offset >= 0 && self.responding_leader(&partition).is_some() {
-                    let position = Position { group: Arc::clone(&group), offset };
+                    let position = Position { reader: Arc::clone(&group), offset };
                     positions.entry(partition).or_default().push(position);
                 }
             }
@@ -80,8 +79,8 @@ impl Check<'_> {
     /// reads.
     pub(super) async fn retain_assigned(&mut self, positions: &mut Positions) {
         let ids = |kind: Kind| {
-            let groups = positions.values().flatten().filter(|it| it.group.kind == kind);
-            Vec::from_iter(groups.map(|it| it.group.id.clone()).collect_set())
+            let groups = positions.values().flatten().filter(|it| it.reader.kind == kind);
+            Vec::from_iter(groups.map(|it| it.reader.id.clone()).collect_set())
         };
         let (consumers, streams) = (ids(Kind::Consumer), ids(Kind::Streams));
         let (mut described, streams) = tokio::join!(
@@ -91,11 +90,9 @@ impl Check<'_> {
         described.extend(streams);
         let mut topics = BTreeMap::<String, BTreeSet<String>>::new();
         for (id, group) in described {
-            let members = self.succeeded(group).into_iter().flat_map(|group| group.members);
-            let assigned = members.flat_map(|it| [it.assignment, it.target_assignment]).flatten();
-            topics.insert(id, assigned.flatten().map(|partition| partition.topic).collect_set());
+            topics.insert(id, self.succeeded(group).map(assigned_topics).unwrap_or_default());
         }
-        retain(positions, |partition, Position { group, .. }| {
+        retain(positions, |partition, Position { reader: group, .. }| {
             // A classic group shows no assignments while it rebalances. A group that is stuck in
             // rebalances reads nothing, so all of its positions count.
             let reads =
@@ -108,7 +105,7 @@ impl Check<'_> {
 impl Kind {
     /// Returns `None` for a group that the check does not cover.
     fn of(group: &GroupListing) -> Option<Self> {
-        let has_members = !matches!(group.state.as_deref(), None | Some("Empty" | "Dead"));
+        let has_members = has_members(group);
         match group.group_type {
             Some(GroupType::Share) => Some(Self::Share),
             Some(GroupType::Streams) => has_members.then_some(Self::Streams),

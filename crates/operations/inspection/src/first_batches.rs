@@ -6,7 +6,7 @@
 //! the lowest position that is left in each partition. The rounds and the responses are bounded, so
 //! if very many groups or partitions are behind, the search returns only some of them.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::fetch::{Chunk, Fetch};
 use client::probe::join_all;
@@ -14,22 +14,29 @@ use client::{Admin, Error, Purpose, TopicPartition, Uuid};
 use protocol::generated::fetch_response::AbortedTransaction;
 use protocol::records::BatchHeader;
 
-use super::Check;
-use super::positions::{Position, Positions};
 use crate::TOOL_TIMEOUT;
 
 const ROUND_COUNT_MAX: usize = 8;
 const RESPONSE_BYTES_MAX: i32 = 4 << 20;
 const PARTITION_BYTES_MAX: i32 = 64 << 10;
 
+/// The place of one reader in a partition.
+pub(crate) struct Position<R> {
+    pub(crate) reader: R,
+    /// The first offset that the reader has not finished.
+    pub(crate) offset: i64,
+}
+
+type Positions<R> = BTreeMap<TopicPartition, Vec<Position<R>>>;
+
 /// The first batch with unread records.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) struct FirstBatch {
+pub(crate) struct FirstBatch {
     /// The first unread offset.
-    pub(super) offset: i64,
+    pub(crate) offset: i64,
     /// The batch's largest timestamp. It is `None` if the batch has none, or if an open transaction
     /// hides the batch.
-    pub(super) timestamp_ms: Option<i64>,
+    pub(crate) timestamp_ms: Option<i64>,
 }
 
 /// The result of one fetch from one partition.
@@ -40,49 +47,55 @@ enum Found {
     NothingBelow(i64),
 }
 
-impl Check<'_> {
-    /// Returns the positions that have unread records, in the order of their partitions.
-    pub(super) async fn first_batches(
-        &mut self,
-        mut positions: Positions,
-    ) -> Vec<(TopicPartition, Position, FirstBatch)> {
-        let mut unread = Vec::new();
-        for _ in 0..ROUND_COUNT_MAX {
-            let leaders = self.by_leader(positions.keys()).into_iter();
-            let fetches = leaders.map(|(id, (_, led))| fetch(self.admin, id, led, &positions));
-            let responses = join_all(fetches).await.into_iter();
-            let chunks = Vec::from_iter(responses.filter_map(|it| self.succeeded(it)).flatten());
-            // A partition without a response is not fetched again.
-            let mut asked = std::mem::take(&mut positions);
-            for (partition, chunk) in chunks {
-                let (Some(chunk), Some(mut rest)) =
-                    (self.succeeded(chunk), asked.remove(&partition))
-                else {
-                    continue;
-                };
-                match search(&chunk) {
-                    Found::Batch(batch) => {
-                        let before = rest.extract_if(.., |it| it.offset <= batch.offset);
-                        unread.extend(before.map(|it| (partition.clone(), it, batch)));
-                    }
-                    Found::NothingBelow(next) => rest.retain_mut(|position| {
-                        position.offset = position.offset.max(next);
-                        position.offset < chunk.high_watermark
-                    }),
-                }
-                positions.extend((!rest.is_empty()).then_some((partition, rest)));
-            }
+/// Returns each reader with its first batch, or with `None` if it has no record left to read. The
+/// readers are in the order of their partitions. Also returns the first failure.
+pub(crate) async fn find<R>(
+    admin: &Admin,
+    mut positions: Positions<R>,
+    leader_of: impl Fn(&TopicPartition) -> Option<i32>,
+) -> (Vec<(TopicPartition, R, Option<FirstBatch>)>, Option<Error>) {
+    let (mut found, mut failure) = (Vec::new(), None);
+    for _ in 0..ROUND_COUNT_MAX {
+        let mut leaders = BTreeMap::<_, BTreeSet<_>>::new();
+        for (id, partition) in positions.keys().filter_map(|it| Some((leader_of(it)?, it))) {
+            leaders.entry(id).or_default().insert(partition);
         }
-        unread.sort_by(|(one, ..), (other, ..)| one.cmp(other));
-        unread
+        let fetches = leaders.into_iter().map(|(id, led)| fetch(admin, id, led, &positions));
+        let mut remember = |error| _ = failure.get_or_insert(error);
+        let responses = join_all(fetches).await.into_iter();
+        let chunks =
+            Vec::from_iter(responses.filter_map(|it| it.map_err(&mut remember).ok()).flatten());
+        // A partition without a response is not fetched again.
+        let mut asked = std::mem::take(&mut positions);
+        for (partition, chunk) in chunks {
+            let (Ok(chunk), Some(mut rest)) =
+                (chunk.map_err(&mut remember), asked.remove(&partition))
+            else {
+                continue;
+            };
+            let (end, batch) = match search(&chunk) {
+                Found::Batch(batch) => (batch.offset + 1, Some(batch)),
+                Found::NothingBelow(next) => {
+                    rest.iter_mut()
+                        .for_each(|position| position.offset = position.offset.max(next));
+                    (chunk.high_watermark, None)
+                }
+            };
+            let decided =
+                rest.extract_if(.., |position| (position.offset < end) == batch.is_some());
+            found.extend(decided.map(|position| (partition.clone(), position.reader, batch)));
+            positions.extend((!rest.is_empty()).then_some((partition, rest)));
+        }
     }
+    found.sort_by(|(one, ..), (other, ..)| one.cmp(other));
+    (found, failure)
 }
 
-async fn fetch(
+async fn fetch<R>(
     admin: &Admin,
     leader_id: i32,
     partitions: BTreeSet<&TopicPartition>,
-    positions: &Positions,
+    positions: &Positions<R>,
 ) -> client::Result<Vec<(TopicPartition, client::Result<Chunk>)>> {
     let mut fetch = Fetch::new(RESPONSE_BYTES_MAX, true);
     for &partition in &partitions {
