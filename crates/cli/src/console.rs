@@ -126,7 +126,8 @@ pub(crate) fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     // `klamm cluster stop` must not find a console that somebody started separately.
     let _presence =
         starter.is_some().then(|| Presence::begin(CONSOLE_PROCESS_NAME, None, &variables));
-    let target = Target::of_options(&values)?.or_local()?;
+    let target = Target::choose_brokers(&values)?;
+    tracing::info!("showing {}", target.name());
     target.check_cluster()?;
     let thread_count = thread::available_parallelism().map_or(1, usize::from).min(THREAD_COUNT_MAX);
     let mut runtime = tokio::runtime::Builder::new_multi_thread();

@@ -94,6 +94,15 @@ impl From<schema::Error> for ApiError {
     }
 }
 
+impl From<record_text::RegistryError> for ApiError {
+    fn from(error: record_text::RegistryError) -> Self {
+        match error.has_unknown_ids {
+            true => Self::bad_request(format!("{error}; choose a decoder")),
+            false => Self::unavailable(error),
+        }
+    }
+}
+
 impl From<client::Error> for ApiError {
     fn from(error: client::Error) -> Self {
         match error.kind() {

@@ -28,6 +28,7 @@ const GROUPS: &[(&str, &[&str])] = &[
     ("schema", &["base", "client"]),
     // This crate translates variables into the configurations of the servers.
     ("operations/container", &["base", "client", "log", "node/config", "zookeeper", "connect"]),
+    ("operations/record-text", &["base", "client", "node/config", "operations", SERDES]),
     ("operations", &["base", "client", "node/config", FORMATS]),
     ("console", &["base", "client", "operations", SERDES]),
     // These two crates compile in parallel with the broker.

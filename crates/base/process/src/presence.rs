@@ -77,7 +77,8 @@ impl Presence {
     pub fn publish_client_port(&mut self, address: Address, uses_tls: bool) {
         let name = if uses_tls { ZOOKEEPER_TLS_LISTENER } else { "PLAINTEXT" }.to_owned();
         let listeners = vec![ListenerStatement { name, address, is_for_controllers: false }];
-        let serving = ServingStatement { cluster_id: String::new(), listeners };
+        let serving =
+            ServingStatement { cluster_id: String::new(), listeners, quorum_ports: Vec::new() };
         self.change(|statement| statement.serving = Some(serving));
     }
 

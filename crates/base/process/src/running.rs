@@ -20,7 +20,7 @@ use terminal::output::Output;
 use crate::environment;
 use crate::platform::{self, Process};
 use crate::presence::{self, PROCESS_NAME};
-use crate::statement::{Phase, Statement};
+use crate::statement::{Phase, ServingStatement, Statement};
 
 /// A node that was running when it was found.
 #[derive(Debug)]
@@ -118,9 +118,9 @@ impl RunningNode {
         (!has_ended).then_some(node)
     }
 
-    /// The URL of a worker or a registry that has started on the local cluster with this id.
-    pub fn url_in(&self, cluster_id: &str) -> Option<String> {
-        let serving = self.statement.serving.as_ref().filter(|it| it.cluster_id == cluster_id)?;
+    /// The URL of a worker or a registry that has started on the cluster of a local node.
+    pub fn url_in(&self, node: &ServingStatement) -> Option<String> {
+        let serving = self.statement.serving.as_ref().filter(|own| own.has_cluster_of(node))?;
         serving.listeners.first().map(|it| format!("{}://{}", it.name, it.address))
     }
 

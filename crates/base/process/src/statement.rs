@@ -74,6 +74,10 @@ pub struct NodeStatement {
 pub struct ServingStatement {
     pub cluster_id: String,
     pub listeners: Vec<ListenerStatement>,
+    /// The ports of the cluster's controllers, as far as the server knows them. They distinguish
+    /// local clusters that were formatted with the same id.
+    #[serde(default)]
+    pub quorum_ports: Vec<u16>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -108,6 +112,15 @@ const PUBLIC_KEYS: [&str; 12] = [
     "isVoter",
     "hasActiveController",
 ];
+
+impl ServingStatement {
+    /// Whether two servers belong to one cluster. If either knows no controller, the id decides.
+    pub fn has_cluster_of(&self, other: &Self) -> bool {
+        let (own, others) = (&self.quorum_ports, &other.quorum_ports);
+        self.cluster_id == other.cluster_id
+            && (own.is_empty() || others.is_empty() || own.iter().any(|port| others.contains(port)))
+    }
+}
 
 impl Statement {
     /// Reads a line, or returns `None` if the line is not a complete statement.
@@ -198,6 +211,7 @@ mod tests {
             serving: Some(ServingStatement {
                 cluster_id: "c".to_owned(),
                 listeners: vec![listener("PLAINTEXT", "::1"), listener("OUT", "host")],
+                quorum_ports: vec![9093],
             }),
             condition: Some(Condition {
                 offline_log_dirs: vec!["/data".into()],

@@ -60,14 +60,18 @@ pub fn duration(seconds: u64) -> String {
     parts.collect::<Vec<_>>().join(" ")
 }
 
-/// Reads a duration with units, such as `500ms`, `7d` or `1h30m`, as milliseconds.
+/// Reads a duration with units, such as `500ms`, `7d` or `1h30m`, as milliseconds. A year, `1y`,
+/// has 365 days.
 pub fn parse_duration_ms(text: &str) -> Option<i64> {
-    let duration = protocol::time::parse_any_duration(text.trim())?;
+    let text = text.trim();
+    let years = text.strip_suffix('y').and_then(|count| count.trim_end().parse::<u32>().ok());
+    let in_days = years.map(|count| format!("{}d", u64::from(count) * 365));
+    let duration = protocol::time::parse_any_duration(in_days.as_deref().unwrap_or(text))?;
     let is_whole = duration.subsec_nanos() % 1_000_000 == 0;
     duration.as_millis().try_into().ok().filter(|_| is_whole)
 }
 
-/// Reads a size with a unit, such as `10MB` or `1.5GiB`, as bytes.
+/// Reads a size with a unit, such as `10MB`, `1.5GiB` or Kubernetes' `10Gi`, as bytes.
 pub fn parse_bytes(text: &str) -> Option<i64> {
     const UNITS: [(&str, i64); 9] = [
         ("B", 1),
@@ -82,7 +86,9 @@ pub fn parse_bytes(text: &str) -> Option<i64> {
     ];
     let text = text.trim();
     let (number, name) = text.split_at(text.find(|it: char| !it.is_ascii_digit() && it != '.')?);
-    let (_, unit) = UNITS.iter().find(|unit| unit.0.eq_ignore_ascii_case(name.trim_start()))?;
+    let name = name.trim_start();
+    let name = if name.ends_with('i') { &format!("{name}B") } else { name };
+    let (_, unit) = UNITS.iter().find(|unit| unit.0.eq_ignore_ascii_case(name))?;
     let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
     let digits: i128 = format!("{whole}{fraction}").parse().ok()?;
     let divisor = 10_i128.checked_pow(fraction.len().try_into().ok()?)?;
@@ -109,7 +115,22 @@ mod tests {
         assert_eq!(durations, expected.map(Some));
         let sizes = ["1B", "10MB", "1.5GiB", "1 kib"].map(parse_bytes);
         assert_eq!(sizes, [1, 10_000_000, 3 << 29, 1024].map(Some));
-        for text in ["", "7", "h", "-1h", "1M", "1G", "0.5ms", "1h30", "9999999999999w", "1.2.3s"] {
+        assert_eq!(parse_duration_ms("1y"), Some(365 * 86_400_000));
+        assert_eq!(parse_bytes("10Gi"), Some(10 << 30));
+        for text in [
+            "",
+            "y",
+            "1i",
+            "7",
+            "h",
+            "-1h",
+            "1M",
+            "1G",
+            "0.5ms",
+            "1h30",
+            "9999999999999w",
+            "1.2.3s",
+        ] {
             assert_eq!((parse_duration_ms(text), parse_bytes(text)), (None, None), "{text}");
         }
     }

@@ -6,30 +6,40 @@ use super::commands::{self, Command};
 
 /// A group of commands.
 pub(super) struct Heading {
+    /// The word after `klamm help`. It must not be a whole command, whose own help it would hide.
+    pub(super) name: &'static str,
     pub(super) title: &'static str,
     /// The names of the group's commands. A final `*` matches any suffix.
     names: &'static [&'static str],
 }
 
+/// The number of groups whose commands `klamm help` lists.
+pub(super) const EVERYDAY_HEADING_COUNT: usize = 2;
+
 pub(super) const HEADINGS: &[Heading] = &[
     Heading {
+        name: "everyday",
         title: "everyday commands",
         names: &["topics *", "produce", "consume", "groups *", "cluster health", "console"],
     },
     Heading {
+        name: "profiles",
         title: "cluster file and profile commands",
         names: &["apply", "export", "profile *"],
     },
-    Heading { title: "node commands", names: &["server *"] },
+    Heading { name: "nodes", title: "node commands", names: &["server *"] },
     Heading {
+        name: "balancing",
         title: "balancing commands",
         names: &["cluster balance", "cluster decommission", "cluster maintenance"],
     },
     Heading {
+        name: "test-clusters",
         title: "test cluster commands",
         names: &["cluster start", "cluster stop", "cluster kill", "cluster add", "cluster status"],
     },
     Heading {
+        name: "kafka",
         title: "Kafka's topic, record and group commands",
         names: &[
             "topics",
@@ -48,6 +58,7 @@ pub(super) const HEADINGS: &[Heading] = &[
         ],
     },
     Heading {
+        name: "administration",
         title: "cluster administration commands",
         names: &[
             "cluster",
@@ -61,18 +72,25 @@ pub(super) const HEADINGS: &[Heading] = &[
             "takeover check",
         ],
     },
-    Heading { title: "security commands", names: &["security setup", "acls", "delegation-tokens"] },
     Heading {
+        name: "security",
+        title: "security commands",
+        names: &["security setup", "acls", "delegation-tokens"],
+    },
+    Heading {
+        name: "files",
         title: "storage commands",
         names: &["storage", "log-dirs", "log *", "tier *", "dump-log", "metadata-shell"],
     },
-    Heading { title: "Connect commands", names: &["connect*"] },
+    Heading { name: "connect", title: "Connect commands", names: &["connect*"] },
     Heading {
+        name: "schemas",
         title: "schema commands",
         names: &["schema*", "avro-*", "protobuf-*", "json-schema-*"],
     },
-    Heading { title: "ZooKeeper commands", names: &["zookeeper *"] },
+    Heading { name: "zookeeper", title: "ZooKeeper commands", names: &["zookeeper *"] },
     Heading {
+        name: "benchmarks",
         title: "benchmark and test commands",
         names: &[
             "producer-perf-test",
@@ -83,6 +101,7 @@ pub(super) const HEADINGS: &[Heading] = &[
         ],
     },
     Heading {
+        name: "installation",
         title: "installation commands",
         names: &["container *", "links", "completions", "man"],
     },
@@ -112,6 +131,17 @@ mod tests {
         for command in commands::all() {
             let count = listed.iter().filter(|it| it.words == command.words).count();
             assert_eq!(count, 1, "{:?}", command.words);
+        }
+    }
+
+    #[test]
+    fn no_heading_hides_a_command() {
+        for heading in HEADINGS {
+            assert!(
+                commands::all().all(|command| command.words != [heading.name]),
+                "{}",
+                heading.name
+            );
         }
     }
 

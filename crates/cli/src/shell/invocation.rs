@@ -15,7 +15,7 @@ use terminal::words::wrap;
 use terminal::{Screen, Style};
 
 use crate::shell::commands::{self, Command, PROGRAM, file_name, find, find_linked};
-use crate::shell::headings::HEADINGS;
+use crate::shell::headings::{EVERYDAY_HEADING_COUNT, HEADINGS, Heading};
 use crate::shell::other_tools::{WITHOUT_ZOOKEEPER, ZOOKEEPER_TOOLS, pointer};
 use crate::shell::run_class;
 
@@ -157,7 +157,7 @@ fn recognize(arguments: &[String]) -> Result<Request> {
             bail!("{name}: {pointer}");
         }
         bail!(
-            "{name}: there is no such tool in Klamm; `{PROGRAM} help` lists those that there are"
+            "{name}: there is no such tool in Klamm; `{PROGRAM} help all` lists those that there are"
         );
     }
     match rest.first().map(String::as_str) {
@@ -165,6 +165,7 @@ fn recognize(arguments: &[String]) -> Result<Request> {
         Some("--version") => return Ok(Request::Version),
         Some("--help" | "-h") => return Ok(Request::Help(help(), Format::Text)),
         Some("help") => return recognize_help(&rest[1..]),
+        Some(group @ ("topics" | "groups")) if rest.len() == 1 => bail!(verbs_help(group)),
         Some(tool) if ZOOKEEPER_TOOLS.contains(&file_name(tool)) => return Ok(Request::ZooKeeper),
         Some(_) => {}
     }
@@ -194,7 +195,7 @@ fn recognize(arguments: &[String]) -> Result<Request> {
             let count = if find(rest).is_some() { 2 } else { count.max(1) };
             let typed = rest[..count].join(" ");
             bail!(
-                "{PROGRAM}: there is no command `{typed}`; `{PROGRAM} help` lists them{}",
+                "{PROGRAM}: there is no command `{typed}`; `{PROGRAM} help all` lists them{}",
                 guess(&typed)
             )
         }
@@ -268,6 +269,13 @@ fn recognize_help(arguments: &[String]) -> Result<Request> {
     if call.is_empty() {
         return Ok(Request::Help(help(), format));
     }
+    if let [name] = &call[..] {
+        let family = HEADINGS.iter().find(|heading| heading.name == name);
+        let text = family.map(|family| listing(std::slice::from_ref(family)));
+        if let Some(text) = text.or_else(|| (name == "all").then(full_help)) {
+            return Ok(Request::Help(text, format));
+        }
+    }
     call.insert(0, PROGRAM.to_owned());
     call.push("--help".to_owned());
     match recognize(&call)? {
@@ -277,22 +285,46 @@ fn recognize_help(arguments: &[String]) -> Result<Request> {
     }
 }
 
+/// The everyday commands, and the names of the other families.
 fn help() -> String {
+    let (everyday, others) = HEADINGS.split_at(EVERYDAY_HEADING_COUNT);
+    let families = others.iter().map(|family| format!("  {:20}  {}\n", family.name, family.title));
+    format!(
+        "{}\nmore commands, listed by `{PROGRAM} help FAMILY` or `{PROGRAM} help all`:\n{}",
+        listing(everyday),
+        String::from_iter(families)
+    )
+}
+
+fn full_help() -> String {
+    listing(HEADINGS)
+        + "\nA link to this program that is named after one of Apache Kafka's tools, such as\n\
+           kafka-storage or kafka-storage.sh, runs that tool.\n"
+}
+
+fn listing(headings: &[Heading]) -> String {
     let mut text = format!(
         "usage: {PROGRAM} COMMAND [ARGUMENT]...\n       {PROGRAM} help [COMMAND]\n       \
          {PROGRAM} --version\n\n\
          Every command takes `--output json` to print one JSON object per line.\n\
          Every command that connects to a cluster takes `--profile NAME`.\n"
     );
-    for heading in HEADINGS {
+    for heading in headings {
         text.push_str(&format!("\n{}:\n", heading.title));
         text.extend(heading.commands().map(summary));
     }
-    text.push_str(
-        "\nA link to this program that is named after one of Apache Kafka's tools, such as\n\
-         kafka-storage or kafka-storage.sh, runs that tool.\n",
-    );
     text
+}
+
+/// The help for `klamm topics` or `klamm groups` alone, which are also the names of Kafka's tools.
+fn verbs_help(group: &str) -> String {
+    let verbs =
+        commands::all().filter(|command| matches!(command.words, [first, _] if *first == group));
+    format!(
+        "usage: {PROGRAM} {group} COMMAND [ARGUMENT]...\n\ncommands:\n{}\n\
+         With the options of `{PROGRAM} {group} --help`, this is Apache Kafka's kafka-{group}.",
+        String::from_iter(verbs.map(summary))
+    )
 }
 
 /// The help for the commands whose first word is `group`, if there are any.
@@ -390,18 +422,29 @@ mod tests {
         check("klamm --version", "version");
         check("klamm", "nothing");
         check("", "nothing");
-        let refusal = "klamm: there is no command `brew tea`; `klamm help` lists them";
+        let refusal = "klamm: there is no command `brew tea`; `klamm help all` lists them";
         check("klamm brew tea", refusal);
         check(
             "klamm topcs --bootstrap-server a:1 --list",
-            "klamm: there is no command `topcs`; `klamm help` lists them. Is it `topics`?",
+            "klamm: there is no command `topcs`; `klamm help all` lists them. Is it `topics`?",
         );
         check(
             "klamm help brew tea --help",
-            "klamm: there is no command `brew tea`; `klamm help` lists them",
+            "klamm: there is no command `brew tea`; `klamm help all` lists them",
         );
-        let refusal = "klamm: there is no command `--list`; `klamm help` lists them";
+        let refusal = "klamm: there is no command `--list`; `klamm help all` lists them";
         check("klamm --list topics", refusal);
+    }
+
+    #[test]
+    fn the_help_is_short_and_leads_to_every_command() {
+        assert!(help().lines().count() <= 45, "{}", help());
+        for heading in &HEADINGS[EVERYDAY_HEADING_COUNT..] {
+            assert_eq!(called(&format!("klamm help {}", heading.name)).1, "help");
+        }
+        assert!(commands::all().all(|command| full_help().contains(&summary(command))));
+        assert!(called("klamm topics").1.contains("\n  topics create "));
+        assert!(called("klamm groups").1.contains("\n  groups seek "));
     }
 
     #[test]
@@ -454,7 +497,7 @@ mod tests {
     #[test]
     fn a_link_with_the_name_of_a_tool_that_there_is_not_is_refused_whatever_stands_behind_it() {
         for line in ["bin/kafka-foo.sh", "kafka-foo --version", "kafka-foo topics"] {
-            let refusal = "kafka-foo: there is no such tool in Klamm; `klamm help` lists those \
+            let refusal = "kafka-foo: there is no such tool in Klamm; `klamm help all` lists those \
                            that there are";
             assert_eq!(called(line).1, refusal, "{line}");
         }

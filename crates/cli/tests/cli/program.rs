@@ -113,7 +113,9 @@ impl Ran {
         assert_eq!(self.code, Some(0), "{self:?}");
         // On a busy machine, a connection can take long enough for this warning.
         let is_delay = |line: &str| line.starts_with("WARN cannot connect to ");
-        assert!(self.errors.lines().all(is_delay), "{self:?}");
+        let names_cluster =
+            |line: &str| line.starts_with("Changing the ") || line.starts_with("About to ");
+        assert!(self.errors.lines().all(|line| is_delay(line) || names_cluster(line)), "{self:?}");
         self.out
     }
 

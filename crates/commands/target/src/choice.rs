@@ -1,17 +1,19 @@
-//! Chooses the target of a short command, such as `klamm topics list`.
+//! Chooses the target of Klamm's own commands, such as `klamm topics list`.
 //!
 //! The first of these sources decides: `--profile`; an address in `--bootstrap-server` or
 //! `--command-config`; the variable `KLAMM_PROFILE`; the current profile; this machine.
 
 use std::collections::BTreeMap;
 
-use anyhow::{Result, ensure};
+use anyhow::{Context, Result, ensure};
 use security::ConfigMap;
 use terminal::arguments::{OptionSpec, Values};
 
-use crate::profiles::{Profile, SERVERS, Service, Store, with_scheme};
+use crate::local::{self, LocalBroker};
+use crate::profiles::{Endpoint, Profile, SERVERS, Service, Store, with_scheme};
+use crate::services::{self, Given};
 use crate::tool::named_profile;
-use crate::{Source, Target, cluster, local};
+use crate::{Source, Target, cluster};
 
 pub const PROFILE: OptionSpec = OptionSpec {
     help: "The cluster to use. Default: $KLAMM_PROFILE, or else the current profile, or else the \
@@ -42,19 +44,15 @@ pub const YES: OptionSpec = OptionSpec::flag(
 );
 
 impl Target {
-    /// The cluster that the options and the defaults select.
+    /// The cluster that the options and the defaults select, with its registry and its worker.
     ///
     /// # Errors
     /// Fails if a profile or a file cannot be read, or two sources disagree.
     pub fn choose(values: &Values) -> Result<Self> {
-        let path = values.last(CLIENT_FILE.long);
-        let file = path.map(|path| Ok::<_, anyhow::Error>((path, cluster::file(path)?)));
-        let (mut profile, source) = select(values, file.transpose()?)?;
-        profile.resolve()?;
-        let local = local::broker(profile.servers()).filter(|broker| {
-            profile.cluster_id.as_ref().is_none_or(|recorded| *recorded == broker.cluster_id)
-        });
-        let local = local.map_or([None, None], |it| [it.registry_url, it.worker_url]);
+        let mut target = Self::choose_brokers(values)?;
+        let local =
+            target.local_broker().map_or([None, None], |it| [it.registry_url, it.worker_url]);
+        let (profile, source) = (&mut target.profile, target.source);
         for (service, local_url) in [Service::Registry, Service::Connect].into_iter().zip(local) {
             let given = values.last(service.option()).map(with_scheme);
             if let Some(url) = given.as_deref().filter(|_| source != Source::Addresses) {
@@ -71,20 +69,107 @@ impl Target {
                     // A profile ignores the variable, which may be left over from work on another
                     // cluster.
                     let variable = service.variable("URL").filter(|_| source == Source::Addresses);
-                    add_service(&mut profile, service, given.or(variable).or(local_url));
+                    add_service(profile, service, given.or(variable).or(local_url));
                 }
             }
         }
+        Ok(target)
+    }
+
+    /// Like [`Self::choose`], but the target has a registry and a worker only if a profile or a
+    /// client's file names them.
+    ///
+    /// # Errors
+    /// As [`Self::choose`].
+    pub fn choose_brokers(values: &Values) -> Result<Self> {
+        let path = values.last(CLIENT_FILE.long);
+        let file = path.map(|path| Ok::<_, anyhow::Error>((path, cluster::file(path)?)));
+        let (profile, source) = select(values, file.transpose()?)?;
+        Ok(Self {
+            client_file: path.map(str::to_owned),
+            ..Self::of_source(values, profile, source)?
+        })
+    }
+
+    /// Like [`Self::choose`], for a command that uses only a registry or a worker. A URL takes the
+    /// place of the brokers' address. `default_url` applies if nothing names a cluster.
+    ///
+    /// # Errors
+    /// Also fails if the cluster has no such service.
+    pub fn choose_service(
+        values: &Values,
+        service: Service,
+        given: &Given<'_>,
+        default_url: &str,
+    ) -> Result<(Self, Endpoint)> {
+        let (has_profile, variable) = (values.has(PROFILE.long), service.variable("URL"));
+        let names_cluster = has_profile || values.has(BROKERS.long);
+        let has_url =
+            given.url.is_some() || variable.is_some() && Store::read()?.default_name().is_none();
+        let (profile, source) = match has_url && !names_cluster {
+            true => (Profile::default(), Source::Addresses),
+            false => select(values, None)?,
+        };
+        if let (Source::DefaultProfile, Some(url)) = (source, &variable) {
+            profile.check_url(service, url, &service.variable_name("URL"))?;
+        }
+        let mut target = Self::of_source(values, profile, source)?;
+        // The user's own credentials replace those of the profile of a local test cluster.
+        let is_generated = source == Source::Profile && !has_profile;
+        let has_credentials = given.user.is_some() || !given.tls.is_empty();
+        let named = match target.endpoint(service).filter(|_| is_generated && has_credentials) {
+            Some(own) => Some(services::at(service, &own.url, given)),
+            None => services::named(&target, service, given)?,
+        };
+        let local = || target.local_broker()?.url_of(service);
+        let unnamed = || {
+            let variable = variable.filter(|_| source == Source::Addresses);
+            let is_guess = !names_cluster && source != Source::DefaultProfile;
+            variable.or_else(local).or(is_guess.then(|| default_url.to_owned()))
+        };
+        let endpoint = named.or_else(|| Some(services::at(service, &unnamed()?, given)));
+        let endpoint = endpoint.with_context(|| target.lacking(service))?;
+        target.service_name = Some(format!("the {} at {}", service.name(), shown(&endpoint.url)));
+        Ok((target, endpoint))
+    }
+
+    fn of_source(values: &Values, mut profile: Profile, source: Source) -> Result<Self> {
+        profile.resolve()?;
         Ok(Self {
             servers: Some(profile.servers().to_owned()),
             properties: profile.client_properties(),
             profile,
             source,
-            client_file: path.map(str::to_owned),
+            client_file: None,
             names_controllers: false,
             is_confirmed: values.has(YES.long),
+            service_name: None,
         })
     }
+
+    /// Returns a broker of this cluster that the user runs on this machine.
+    pub fn local_broker(&self) -> Option<LocalBroker> {
+        let recorded = self.profile.cluster_id.as_ref();
+        local::broker(self.servers())
+            .filter(|broker| recorded.is_none_or(|id| *id == broker.serving.cluster_id))
+    }
+
+    fn lacking(&self, service: Service) -> String {
+        let (kind, option) = (service.name(), service.option());
+        match self.profile() {
+            Some(Profile { name, .. }) => format!(
+                "the profile {name} has no {kind}; add it with `klamm profile add {name} --update \
+                 --{option} URL`"
+            ),
+            None => format!("{} has no {kind} on this machine; pass --url", self.name()),
+        }
+    }
+}
+
+/// Returns a URL without its scheme and its credentials.
+fn shown(url: &str) -> &str {
+    let rest = url.split_once("://").map_or(url, |(_, rest)| rest);
+    rest.rsplit('@').next().unwrap_or(rest)
 }
 
 fn select(

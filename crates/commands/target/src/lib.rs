@@ -1,8 +1,8 @@
 //! Decides which cluster a command acts on, and connects to that cluster.
 //!
 //! Each command turns its options into one [`Target`], and makes all its connections with that
-//! value. The short commands use [`Target::choose`], which has defaults. Kafka's tools use
-//! [`Target::of_tool`], which uses only what the command line names.
+//! value. Klamm's own commands use [`Target::choose`], which has defaults. Kafka's tools, and the
+//! commands that start servers, use [`Target::of_tool`], which uses only what the command line names.
 //!
 //! Invariants:
 //! - The addresses and the credentials of a target come from the same source.
@@ -43,6 +43,9 @@ pub struct Target {
     source: Source,
     client_file: Option<String>,
     is_confirmed: bool,
+    /// The description of the registry or the worker, if the command uses nothing else and has no
+    /// profile.
+    service_name: Option<String>,
 }
 
 /// A failure to use a profile. It must fail even a tool that exits with 0 after other failures.
@@ -62,8 +65,14 @@ enum Source {
 }
 
 impl Target {
-    /// Prints the cluster's name before a change that deletes data or rewinds offsets. If the
-    /// profile is only a default, also prompts the user for confirmation.
+    /// Prints the cluster's name before a change that can be undone. The name goes to standard
+    /// error, so that the output of the command stays the same in every cluster.
+    pub fn announce(&self) {
+        terminal::complain(&format!("Changing {}.", self.name()), "", Style::Warning);
+    }
+
+    /// Prints the cluster's name before a change that cannot be undone. If the profile is only a
+    /// default, also prompts the user for confirmation.
     ///
     /// # Errors
     /// Fails if the user declines, or if the session is not interactive and `--yes` is missing.
@@ -82,7 +91,10 @@ impl Target {
     pub fn name(&self) -> String {
         let Self { profile, .. } = self;
         match self.source {
-            Source::Addresses => format!("the cluster at {}", self.servers()),
+            Source::Addresses => self
+                .service_name
+                .clone()
+                .unwrap_or_else(|| format!("the cluster at {}", self.servers())),
             _ => format!("the cluster {} ({})", profile.name, profile.servers()),
         }
     }

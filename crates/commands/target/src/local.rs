@@ -1,7 +1,6 @@
 //! The brokers that this user runs on this machine, for defaults and advice.
 
 use std::cell::LazyCell;
-use std::collections::BTreeMap;
 use std::net::{IpAddr, ToSocketAddrs, UdpSocket};
 
 use anyhow::{Result, bail};
@@ -12,14 +11,17 @@ use process::statement::{ListenerStatement, ServingStatement};
 use process::{REGISTRY_PROCESS_NAME, WORKER_PROCESS_NAME, running};
 use terminal::arguments::OptionSpec;
 
+use crate::profiles::Service;
+
 /// The address of a node with the default configuration.
 pub const DEFAULT_SERVERS: &str = "127.0.0.1:9092";
 
-/// The option `--bootstrap-server` of the commands that use [`crate::Target::or_local`].
+/// The option `--bootstrap-server` of the commands that use [`crate::Target::choose_brokers`].
 pub const SERVERS_OPTION: OptionSpec = OptionSpec {
     short: Some('b'),
     is_required: false,
-    help: "The brokers to connect to. Default: those on this machine, or else 127.0.0.1:9092.",
+    help: "The brokers to connect to. Default: those of $KLAMM_PROFILE, of the current profile, or on \
+           this machine.",
     ..OptionSpec::BOOTSTRAP_SERVER
 };
 
@@ -28,7 +30,8 @@ pub const SERVERS_OPTION: OptionSpec = OptionSpec {
 pub struct LocalBroker {
     /// The name for messages, such as `node 1`.
     pub name: String,
-    pub cluster_id: String,
+    /// The identity of its cluster.
+    pub serving: ServingStatement,
     /// The advertised addresses of its listeners for clients, in the order of the configuration.
     pub addresses: Vec<Address>,
     /// The URL of a schema registry on this machine that uses the broker's cluster.
@@ -48,10 +51,10 @@ fn brokers() -> Vec<LocalBroker> {
         let listeners = serving.listeners.iter().filter(|it| !it.is_for_controllers);
         Some(LocalBroker {
             name: node.statement.name(),
-            cluster_id: serving.cluster_id.clone(),
+            serving: serving.clone(),
             addresses: listeners.map(|it| it.address.clone()).collect(),
-            registry_url: registries.iter().find_map(|it| it.url_in(&serving.cluster_id)),
-            worker_url: workers.iter().find_map(|it| it.url_in(&serving.cluster_id)),
+            registry_url: registries.iter().find_map(|it| it.url_in(serving)),
+            worker_url: workers.iter().find_map(|it| it.url_in(serving)),
         })
     });
     brokers.filter(|broker| !broker.addresses.is_empty()).collect()
@@ -62,13 +65,17 @@ fn brokers() -> Vec<LocalBroker> {
 /// # Errors
 /// Fails if the brokers belong to several clusters.
 pub fn servers() -> Result<Option<String>> {
-    let mut clusters = BTreeMap::<_, Vec<_>>::new();
+    let mut clusters = Vec::<Vec<LocalBroker>>::new();
     for broker in brokers() {
-        if let Some(address) = broker.addresses.first() {
-            clusters.entry(broker.cluster_id).or_default().push(address.to_string());
+        let is_peer = |other: &LocalBroker| other.serving.has_cluster_of(&broker.serving);
+        match clusters.iter_mut().find(|cluster| cluster.iter().any(is_peer)) {
+            Some(cluster) => cluster.push(broker),
+            None => clusters.push(vec![broker]),
         }
     }
-    let mut lists: Vec<_> = clusters.values().map(|addresses| addresses.join(",")).collect();
+    let mut lists = Vec::from_iter(clusters.iter().map(|brokers| {
+        Vec::from_iter(brokers.iter().map(|broker| broker.addresses[0].to_string())).join(",")
+    }));
     if lists.len() > 1 {
         bail!("several clusters are running; pass --bootstrap-server {}", lists.join(" or "));
     }
@@ -77,7 +84,7 @@ pub fn servers() -> Result<Option<String>> {
 
 /// The id of the local cluster that a list of servers names.
 pub fn cluster_id(servers: &str) -> Option<String> {
-    broker(servers).map(|broker| broker.cluster_id)
+    broker(servers).map(|broker| broker.serving.cluster_id)
 }
 
 /// A local broker that a list of servers names.
@@ -104,6 +111,11 @@ fn describe_others(brokers: &[LocalBroker], ports: &[u16]) -> Option<String> {
 }
 
 impl LocalBroker {
+    /// The URL of the registry or the worker that uses the broker's cluster on this machine.
+    pub fn url_of(self, service: Service) -> Option<String> {
+        if service == Service::Connect { self.worker_url } else { self.registry_url }
+    }
+
     fn has_any(&self, ports: &[u16]) -> bool {
         self.addresses.iter().any(|address| ports.contains(&address.port))
     }
@@ -125,11 +137,11 @@ fn is_own(address: IpAddr) -> bool {
 /// The address of a registry or a worker at `url`, if its `servers` are local brokers. The scheme
 /// becomes the name of the listener.
 pub fn service_statement(url: &str, servers: &str) -> Option<ServingStatement> {
-    let cluster_id = cluster_id(servers)?;
+    let of_broker = broker(servers)?.serving;
     let name = url.split_once("://")?.0.to_owned();
     let address = parse_addresses(url.trim_end_matches('/')).ok()?.pop()?;
     let listeners = vec![ListenerStatement { name, address, is_for_controllers: false }];
-    Some(ServingStatement { cluster_id, listeners })
+    Some(ServingStatement { listeners, ..of_broker })
 }
 
 #[cfg(test)]
@@ -150,7 +162,11 @@ mod tests {
         let addresses = vec![Address::new("127.0.0.1", 9092), Address::new("127.0.0.1", 9094)];
         let brokers = [LocalBroker {
             name: "node 1".into(),
-            cluster_id: "c".into(),
+            serving: ServingStatement {
+                cluster_id: "c".into(),
+                listeners: Vec::new(),
+                quorum_ports: Vec::new(),
+            },
             addresses,
             registry_url: None,
             worker_url: None,

@@ -38,31 +38,6 @@ pub fn named(target: &Target, service: Service, given: &Given<'_>) -> Result<Opt
     Ok(Some(endpoint))
 }
 
-/// As [`named`], but without a profile the variable or `default_url` applies.
-///
-/// # Errors
-/// Also fails if the profile has no such service, because the default belongs to another cluster.
-pub fn required(
-    target: &Target,
-    service: Service,
-    given: &Given<'_>,
-    default_url: &str,
-) -> Result<Endpoint> {
-    match (named(target, service, given)?, target.profile()) {
-        (Some(endpoint), _) => Ok(endpoint),
-        (None, Some(profile)) => anyhow::bail!(
-            "the profile {name} has no {}; add it with `klamm profile add {name} --update \
-             --{} URL`",
-            service.name(),
-            service.option(),
-            name = profile.name
-        ),
-        (None, None) => {
-            Ok(at(service, service.variable("URL").as_deref().unwrap_or(default_url), given))
-        }
-    }
-}
-
 /// The service at a URL, with the credentials of the options or of the variable.
 pub fn at(service: Service, url: &str, given: &Given<'_>) -> Endpoint {
     let user = given.user.map(str::to_owned).or_else(|| service.variable("USER"));

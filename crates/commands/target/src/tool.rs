@@ -10,7 +10,7 @@ use client::Properties;
 use terminal::arguments::{OptionSpec, Values};
 
 use crate::profiles::{Profile, SERVERS, Service, Store, is_connection_key};
-use crate::{ProfileRefusal, Source, Target, cluster, local};
+use crate::{ProfileRefusal, Source, Target, cluster};
 
 type Settings = BTreeMap<String, String>;
 
@@ -46,10 +46,10 @@ impl Target {
         pairs: impl IntoIterator<Item = &'a str>,
     ) -> Result<Self> {
         let pairs = cluster::settings_of(pairs)?;
-        match named_profile(values).map_err(ProfileRefusal)? {
-            None => Self::combine(values, None, file, pairs),
-            profile => Ok(Self::combine(values, profile, file, pairs).map_err(ProfileRefusal)?),
-        }
+        let profile = named_profile(values).map_err(ProfileRefusal)?;
+        let has_profile = profile.is_some();
+        let combined = Self::combine(values, profile, file, pairs);
+        combined.map_err(|error| if has_profile { ProfileRefusal(error).into() } else { error })
     }
 
     fn combine(
@@ -68,6 +68,7 @@ impl Target {
             source: Source::Addresses,
             client_file: path.map(str::to_owned),
             is_confirmed: false,
+            service_name: None,
         };
         let Some(mut profile) = profile else {
             file.extend(pairs);
@@ -105,18 +106,6 @@ impl Target {
     /// Uses these brokers if nothing else names an address.
     pub fn default_to(&mut self, servers: &str) {
         self.servers.get_or_insert_with(|| servers.to_owned());
-    }
-
-    /// Uses the properties, or else the brokers on this machine, if no option names an address.
-    ///
-    /// # Errors
-    /// Fails if several clusters are running on this machine.
-    pub fn or_local(mut self) -> Result<Self> {
-        self.default_to_properties();
-        if self.servers.is_none() {
-            self.default_to(local::servers()?.as_deref().unwrap_or(local::DEFAULT_SERVERS));
-        }
-        Ok(self)
     }
 
     /// Checks that settings which the command applies itself do not replace an address or a

@@ -4,6 +4,7 @@ use axum::Json;
 use axum::extract::{DefaultBodyLimit, Query};
 use bytes::Bytes;
 use inspection::topic_owner::TopicOwner;
+use record_text::line::{self, Placement, Schemas, State};
 use schema::Part;
 use serde::Deserialize;
 use terminal::measures::count_of;
@@ -12,7 +13,7 @@ use super::records::RecordQuery;
 use crate::audit;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
-use crate::records::{Import, Layout, Produced, encode, produce, reject_plain};
+use crate::records::{Import, Layout, Produced, Reader, decode, encode, produce};
 
 pub(super) const BODY_LIMIT: DefaultBodyLimit = DefaultBodyLimit::max(16 << 20);
 
@@ -21,9 +22,8 @@ pub(super) const BODY_LIMIT: DefaultBodyLimit = DefaultBodyLimit::max(16 << 20);
 pub(super) struct Destination {
     topic: String,
     partition: Option<i32>,
-    /// Whether records keep their partitions, rather than being partitioned by key.
     #[serde(default)]
-    keeps_partitions: bool,
+    placement: Placement,
     /// Off by default, because retention would delete old records at once.
     #[serde(default)]
     keeps_timestamps: bool,
@@ -49,15 +49,14 @@ pub(super) async fn upload(
     Query(input): Query<InputQuery>,
     body: Bytes,
 ) -> Result<Json<Produced>> {
-    let import = Import::parse(&destination.topic, input.layout, &body);
-    let mut import = import.map_err(ApiError::bad_request)?;
+    let (reader, mut import) = destination.read(&caller, input.layout, body).await?;
     for part in [Part::Key, Part::Value] {
         if part.choose(input.encodes_keys, input.encodes_values) {
             encode(&caller.schema_registry()?, &mut import.records, part).await?;
         }
     }
     let action = format!("Produce {}", count_of(import.records.len(), "record"));
-    write(&caller, &action, destination, import).await
+    destination.write(&caller, &action, (reader, import)).await
 }
 
 /// The record does not pass through the page, which may have shown only its beginning.
@@ -66,35 +65,61 @@ pub(super) async fn replay(
     Query(source): Query<RecordQuery>,
     Json(destination): Json<Destination>,
 ) -> Result<Json<Produced>> {
-    let import = Import::of_line(&destination.topic, &source.line(&caller).await?);
+    // The user has chosen this record, so it is replayed even if its transaction was aborted.
+    let subjects = caller.subjects().filter(|_| !destination.ignores_schemas);
+    let line = source.line(&caller, subjects, Some(State::Plain)).await?;
+    let read = destination.read(&caller, Layout::Jsonl, line.into()).await?;
     let action =
         format!("Replay offset {} of {}-{}", source.offset, source.topic, source.partition);
-    write(&caller, &action, destination, import.map_err(ApiError::bad_request)?).await
+    destination.write(&caller, &action, read).await
 }
 
-async fn write(
-    caller: &Caller,
-    action: &str,
-    destination: Destination,
-    mut import: Import,
-) -> Result<Json<Produced>> {
-    let Destination { topic, partition, keeps_partitions, keeps_timestamps, ignores_schemas } =
-        destination;
-    if let Some(owner) = TopicOwner::of(&topic).filter(|_| TopicOwner::is_platform(&topic)) {
-        let (content, tool) = (owner.content(), "klamm console-producer");
-        let message = format!("{topic} has {content}, so only `{tool}` writes to it");
-        return Err(ApiError::bad_request(message));
-    }
-    if let (Ok(registry), false) = (caller.schema_registry(), ignores_schemas) {
-        for part in [Part::Key, Part::Value] {
-            reject_plain(&registry, &import.records, part).await?;
+impl Destination {
+    async fn read(
+        &self,
+        caller: &Caller,
+        layout: Layout,
+        input: Bytes,
+    ) -> Result<(line::Reader, Import)> {
+        let topic = &self.topic;
+        if let Some(owner) = TopicOwner::of(topic).filter(|_| TopicOwner::is_platform(topic)) {
+            let (content, tool) = (owner.content(), "klamm console-producer");
+            let message = format!("{topic} has {content}, so only `{tool}` writes to it");
+            return Err(ApiError::bad_request(message));
         }
+        let partition_count =
+            Reader::open(&caller.clients.admin, topic).await?.topic.partitions.len();
+        let schemas = match caller.subjects() {
+            subjects if self.ignores_schemas => Schemas::Ignored(subjects),
+            Some(subjects) => Schemas::checked(subjects, topic, true).await.map_err(|error| {
+                ApiError::unavailable(format!("{error}, so the topic's schemas are unknown"))
+            })?,
+            None => Schemas::Unknown,
+        };
+        let mut reader = line::Reader::new(topic, partition_count, schemas);
+        reader.template.partition = self.partition;
+        reader.placement =
+            if self.partition.is_some() { Placement::Ignore } else { self.placement };
+        let parsed =
+            decode(move |_| Import::parse(&mut reader, layout, &input).map(|it| (reader, it)));
+        Ok(parsed.await??)
     }
-    for record in &mut import.records {
-        record.partition = partition.or(record.partition.filter(|_| keeps_partitions));
-        record.timestamp = record.timestamp.filter(|_| keeps_timestamps);
+
+    async fn write(
+        self,
+        caller: &Caller,
+        action: &str,
+        (reader, mut import): (line::Reader, Import),
+    ) -> Result<Json<Produced>> {
+        for (number, record) in (1..).zip(&mut import.records) {
+            reader
+                .admit(record)
+                .map_err(|error| ApiError::conflict(format!("record {number}: {error}")))?;
+            record.timestamp = record.timestamp.filter(|_| self.keeps_timestamps);
+        }
+        let (admin, topic) = (caller.clients.admin.clone(), self.topic);
+        let description = format!("{action} to {topic}");
+        let producing = async move { produce(&admin, &topic, import).await };
+        Ok(Json(audit::logged(caller, &description, producing).await?))
     }
-    let (admin, description) = (caller.clients.admin.clone(), format!("{action} to {topic}"));
-    let producing = async move { produce(&admin, &topic, import).await };
-    Ok(Json(audit::logged(caller, &description, producing).await?))
 }

@@ -1,19 +1,22 @@
 //! Records: pages, live updates, details and downloads.
 
+use std::sync::Arc;
+
 use axum::Json;
 use axum::body::Body;
 use axum::extract::Query;
 use axum::http::Version;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
+use record_text::Subjects;
+use record_text::decoder::Decoders;
+use record_text::line::State;
 use serde::Deserialize;
 
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::http::events::{self, Sink};
-use crate::records::{
-    Decoders, Details, Entry, Export, Follow, Format, Reader, Search, Selection, json_line,
-};
+use crate::records::{Details, Entry, Export, Follow, Format, Reader, Search, Selection, Source};
 
 /// The place of one record.
 #[derive(Deserialize)]
@@ -49,7 +52,7 @@ pub(super) async fn search(
     Json(body): Json<SearchBody>,
 ) -> Response {
     selection.cursor = body.cursor;
-    selection.schema_registry = caller.schema_registry().ok();
+    selection.subjects = caller.subjects().map(Arc::new);
     events::stream(|sink| async move {
         let reader = open(&caller, &selection, false, &sink).await?;
         let mut search = Search::start(reader, &selection).await?;
@@ -66,7 +69,7 @@ pub(super) async fn search(
 
 /// Sends the event `command`, then `update`. No record written after the first update is missed.
 pub(super) async fn follow(caller: Caller, Query(mut selection): Query<Selection>) -> Response {
-    selection.schema_registry = caller.schema_registry().ok();
+    selection.subjects = caller.subjects().map(Arc::new);
     events::stream(|sink| async move {
         let reader = open(&caller, &selection, true, &sink).await?;
         let mut follow = Follow::start(reader, &selection).await?;
@@ -90,7 +93,7 @@ pub(super) async fn export(
         ));
     }
     let reader = Reader::open(&caller.clients.admin, &selection.topic).await?;
-    selection.schema_registry = caller.schema_registry().ok();
+    selection.subjects = caller.subjects().map(Arc::new);
     let export = Export::start(reader, &selection, format).await?;
     let name = format!("{}.{}", selection.topic, format.extension());
     Ok(attachment(&name, Body::from_stream(export.into_stream())))
@@ -101,8 +104,7 @@ pub(super) async fn describe(
     Query(record): Query<RecordQuery>,
     Query(decoders): Query<Decoders>,
 ) -> Result<Json<Details>> {
-    let decoders =
-        decoders.for_topic(&record.topic).with_registry(caller.schema_registry().ok().as_ref());
+    let decoders = decoders.for_topic(&record.topic).with_subjects(caller.subjects().map(Arc::new));
     Ok(Json(record.read(&caller, move |entry| Details::new(entry, &decoders)).await?))
 }
 
@@ -116,7 +118,7 @@ pub(super) async fn download(
     let (ending, bytes) = match part {
         PartQuery::Key => ("key.bin", record.read(&caller, key).await?),
         PartQuery::Value => ("value.bin", record.read(&caller, value).await?),
-        PartQuery::Record => ("jsonl", Some(record.line(&caller).await?)),
+        PartQuery::Record => ("jsonl", Some(record.line(&caller, caller.subjects(), None).await?)),
     };
     let bytes = bytes.ok_or_else(|| ApiError::not_found("this part of the record is null"))?;
     let RecordQuery { topic, partition, offset } = record;
@@ -124,10 +126,22 @@ pub(super) async fn download(
 }
 
 impl RecordQuery {
-    /// The record as a line of an export.
-    pub(super) async fn line(&self, caller: &Caller) -> Result<Vec<u8>> {
-        let topic = self.topic.clone();
-        self.read(caller, move |entry| json_line(&topic, entry)).await
+    /// The record as a line of an export. `state` replaces the state of a record that is no marker.
+    pub(super) async fn line(
+        &self,
+        caller: &Caller,
+        subjects: Option<Subjects>,
+        state: Option<State>,
+    ) -> Result<Vec<u8>> {
+        let mut reader = Reader::open(&caller.clients.admin, &self.topic).await?;
+        let topic = Arc::clone(&reader.topic);
+        let write = move |entry: &Entry<'_>| {
+            let state = state.filter(|_| !entry.state.is_control()).unwrap_or(entry.state);
+            let (source, mut line) =
+                (Source { topic: &topic, subjects: subjects.as_ref() }, Vec::new());
+            source.write_line(&Entry { state, ..*entry }, &mut line).map(|()| line)
+        };
+        Ok(reader.record((self.partition, self.offset), write).await??)
     }
 
     async fn read<T: Send + 'static>(

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use axum::extract::FromRequestParts;
 use axum::http::request::Parts;
 use client::admin::AclOperation;
+use record_text::Subjects;
 
 use super::Peer;
 use crate::connectors::ConnectCluster;
@@ -40,6 +41,11 @@ impl Caller {
     pub(crate) fn schema_registry(&self) -> Result<schema::Registry> {
         let absent = || ApiError::not_found("the console was started without --schema-registry");
         (self.settings.schema_registry)().ok_or_else(absent)
+    }
+
+    /// The schemas for one pass over the records of a topic, if the console has a registry.
+    pub(crate) fn subjects(&self) -> Option<Subjects> {
+        (self.settings.schema_registry)().as_ref().map(Subjects::of)
     }
 
     async fn require(&self, operation: AclOperation) -> Result<()> {

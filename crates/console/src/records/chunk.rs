@@ -13,7 +13,7 @@ use protocol::compression::Decompressor;
 use protocol::records::{
     BatchError, BatchHeader, EndTransactionMarker, RecordView, StoredBatch, TransactionResult,
 };
-use serde::{Deserialize, Serialize};
+pub(crate) use record_text::line::State;
 use thiserror::Error;
 
 /// A batch that decompresses to more is reported as unreadable.
@@ -25,22 +25,6 @@ pub(crate) struct Entry<'a> {
     pub(crate) batch: &'a BatchHeader,
     pub(crate) record: RecordView<'a>,
     pub(crate) state: State,
-}
-
-/// The role of a record in a transaction.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub(crate) enum State {
-    /// Not part of a transaction.
-    Plain,
-    Committed,
-    Aborted,
-    /// In a transaction whose outcome the fetch did not report.
-    Pending,
-    CommitMarker,
-    AbortMarker,
-    /// Any other control record.
-    Control,
 }
 
 /// The progress made with a chunk.
@@ -66,22 +50,11 @@ pub(crate) struct Walker<'a> {
     is_cancelled: &'a dyn Fn() -> bool,
 }
 
-impl State {
-    /// Whether a `read_committed` consumer receives the record.
-    pub(crate) const fn is_committed(self) -> bool {
-        matches!(self, Self::Plain | Self::Committed)
-    }
-
-    pub(crate) const fn is_control(self) -> bool {
-        matches!(self, Self::CommitMarker | Self::AbortMarker | Self::Control)
-    }
-
-    fn of_control(record: &RecordView<'_>) -> Self {
-        match EndTransactionMarker::decode(record).map(|marker| marker.result) {
-            Ok(TransactionResult::Commit) => Self::CommitMarker,
-            Ok(TransactionResult::Abort) => Self::AbortMarker,
-            Err(_) => Self::Control,
-        }
+fn state_of_control(record: &RecordView<'_>) -> State {
+    match EndTransactionMarker::decode(record).map(|marker| marker.result) {
+        Ok(TransactionResult::Commit) => State::CommitMarker,
+        Ok(TransactionResult::Abort) => State::AbortMarker,
+        Err(_) => State::Control,
     }
 }
 
@@ -137,7 +110,7 @@ impl<'a> Walker<'a> {
                 }
                 let record = record.map_err(corrupt)?;
                 let state = match batch.attributes {
-                    attributes if attributes.is_control() => State::of_control(&record),
+                    attributes if attributes.is_control() => state_of_control(&record),
                     attributes if !attributes.is_transactional() => State::Plain,
                     _ if chunk.aborted.is_none() => State::Pending,
                     _ if aborting.contains(&batch.producer_id) => State::Aborted,

@@ -4,9 +4,9 @@
 //! was written.
 
 use protocol::records::RecordView;
+use record_text::decoder::Decoders;
+use record_text::search::JsonPath;
 
-use super::decoder::Decoders;
-use super::filter::JsonPath;
 use crate::error::{ApiError, Result};
 
 const COLUMN_COUNT_MAX: usize = 8;

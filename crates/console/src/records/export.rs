@@ -5,13 +5,15 @@
 
 use std::collections::BTreeMap;
 use std::io;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::{Stream, StreamExt, stream};
+use record_text::Subjects;
 
 use super::chunk::Chunk;
 use super::filter::Filter;
-use super::formats::Format;
+use super::formats::{Format, Source};
 use super::page::FetchPart;
 use super::ranges::Ranges;
 use super::reader::{Reader, decode};
@@ -32,6 +34,7 @@ const PIECE_BYTES: usize = 4 << 20;
 pub(crate) struct Export {
     reader: Reader,
     filter: Filter,
+    subjects: Option<Arc<Subjects>>,
     format: Format,
     /// No range is empty.
     unread: Ranges,
@@ -55,6 +58,7 @@ impl Export {
         Ok(Self {
             reader,
             filter,
+            subjects: selection.subjects.clone(),
             format,
             unread,
             fetched: BTreeMap::new(),
@@ -90,12 +94,17 @@ impl Export {
         decode(move |walker| {
             let mut piece = Vec::new();
             if let Some(chunk) = self.fetched.remove(&partition).filter(|it| !it.is_empty()) {
+                let source =
+                    Source { topic: &self.reader.topic, subjects: self.subjects.as_deref() };
+                let mut written = Ok(());
                 let walked = walker.walk_while(&chunk, range.clone(), |entry| {
-                    if self.filter.matches(entry) {
-                        self.format.write(&self.reader.topic.name, entry, &mut piece);
+                    if written.is_ok() && self.filter.matches(entry) {
+                        written =
+                            self.format.write((&source, self.filter.decoders()), entry, &mut piece);
                     }
-                    piece.len() < PIECE_BYTES
+                    piece.len() < PIECE_BYTES && written.is_ok()
                 });
+                written?;
                 let walked = walked.map_err(|error| unreadable(partition, error))?;
                 self.filter.check_schemas()?;
                 range.start = walked.next_offset;

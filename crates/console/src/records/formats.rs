@@ -1,19 +1,20 @@
 //! Records as the lines of an export.
 //!
 //! Invariants:
-//! - JSON lines keep every byte. As in `console-consumer --output json`, bytes that are not UTF-8
-//!   are in base64, in a field whose name ends in `Base64`.
+//! - JSON lines keep every byte, in the format that `klamm produce` reads.
+//! - A CSV cell has the decoded text that the page shows.
 //! - No CSV cell is a formula to a spreadsheet.
 
 use std::borrow::Cow;
 
 use base64::prelude::{BASE64_STANDARD, Engine};
-use serde::ser::SerializeMap;
-use serde::{Deserialize, Serialize, Serializer};
+use record_text::decoder::{Decoders, Reading};
+use record_text::line::{self, Origin};
+use record_text::{RegistryError, Subjects};
+use serde::Deserialize;
 use serde_json::json;
 
-use super::chunk::{Entry, State};
-use crate::json::Long;
+use super::chunk::Entry;
 
 #[derive(Debug, Clone, Copy, Deserialize)]
 #[serde(rename_all = "lowercase")]
@@ -22,20 +23,11 @@ pub(crate) enum Format {
     Csv,
 }
 
-#[derive(Serialize)]
-struct Line<'a> {
-    topic: &'a str,
-    partition: i32,
-    offset: Long,
-    timestamp: i64,
-    state: State,
-    headers: Vec<Pair<'a>>,
-    #[serde(flatten)]
-    content: Pair<'a>,
+/// The topic whose records are written as lines.
+pub(crate) struct Source<'a> {
+    pub(crate) topic: &'a client::Topic,
+    pub(crate) subjects: Option<&'a Subjects>,
 }
-
-/// The key and value of a record or a header.
-struct Pair<'a>(Option<&'a [u8]>, Option<&'a [u8]>);
 
 impl Format {
     pub(crate) const fn extension(self) -> &'static str {
@@ -53,45 +45,65 @@ impl Format {
         }
     }
 
-    pub(super) fn write(self, topic: &str, entry: &Entry<'_>, out: &mut Vec<u8>) {
-        match self {
-            Self::Jsonl => out.extend(json_line(topic, entry)),
-            Self::Csv => out.extend(csv_row(entry).into_bytes()),
+    pub(super) fn write(
+        self,
+        (source, decoders): (&Source<'_>, &Decoders),
+        entry: &Entry<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), RegistryError> {
+        if matches!(self, Self::Jsonl) {
+            return source.write_line(entry, out);
         }
+        let row = csv_row(entry, decoders);
+        decoders.failure().filter(|failure| !failure.has_unknown_ids).map_or(Ok(()), Err)?;
+        out.extend(row.into_bytes());
+        Ok(())
     }
 
     /// The last line of an export that failed.
     pub(super) fn failure(self, message: &str) -> Vec<u8> {
+        let mut out = Vec::new();
         match self {
-            Self::Jsonl => format!("{}\n", json!({"error": message})).into(),
-            Self::Csv => format!("{}\r\n", csv_cell(message.as_bytes())).into(),
+            Self::Jsonl => line::write_failure(message, &mut out),
+            Self::Csv => out.extend(format!("{}\r\n", csv_cell(message.as_bytes())).into_bytes()),
         }
+        out
     }
 }
 
-pub(crate) fn json_line(topic: &str, entry: &Entry<'_>) -> Vec<u8> {
-    let line = Line {
-        topic,
-        partition: entry.partition,
-        offset: Long(entry.record.offset),
-        timestamp: entry.record.timestamp_ms,
-        state: entry.state,
-        headers: headers(entry),
-        content: Pair(entry.record.key, entry.record.value),
-    };
-    let mut line = serde_json::to_vec(&line).expect("all keys are strings");
-    line.push(b'\n');
-    line
+impl Source<'_> {
+    pub(crate) fn write_line(
+        &self,
+        entry: &Entry<'_>,
+        out: &mut Vec<u8>,
+    ) -> Result<(), RegistryError> {
+        let origin = Origin {
+            topic: &self.topic.name,
+            topic_id: None,
+            partition: entry.partition,
+            partition_count: Some(self.topic.partitions.len()),
+            offset: entry.record.offset,
+            timestamp: entry.record.timestamp_ms,
+            state: Some(entry.state),
+        };
+        line::write(&origin, &entry.record, self.subjects, out)
+    }
 }
 
 /// Null is an empty cell without quotes, as in PostgreSQL's CSV.
-fn csv_row(entry @ Entry { partition, record, state, .. }: &Entry<'_>) -> String {
+fn csv_row(Entry { partition, record, state, .. }: &Entry<'_>, decoders: &Decoders) -> String {
     let time = (record.timestamp_ms >= 0).then(|| java::calendar::zoned_text(record.timestamp_ms));
     // A year after 9999 has a plus sign.
     let time = without_formulas(time.as_deref().unwrap_or_default().trim_end_matches("[UTC]"));
-    let headers = serde_json::to_string(&headers(entry)).expect("all keys are strings");
-    let [key, value, headers] = [record.key, record.value, Some(headers.as_bytes())]
-        .map(|bytes| bytes.map(csv_cell).unwrap_or_default());
+    let mut headers = Vec::new();
+    line::write_headers(record, &mut headers);
+    let cell = |bytes: Option<&[u8]>, reading: Reading<'_>| {
+        let decoded = reading.text().filter(|_| !state.is_control());
+        decoded.or(bytes).map(csv_cell).unwrap_or_default()
+    };
+    let (key, value) =
+        (cell(record.key, decoders.key(record)), cell(record.value, decoders.value(record)));
+    let headers = csv_cell(&headers);
     format!("{partition},{},{time},{},{key},{value},{headers}\r\n", record.offset, json!(state))
 }
 
@@ -116,25 +128,6 @@ fn without_formulas(text: &str) -> String {
     safe
 }
 
-fn headers<'a>(entry: &Entry<'a>) -> Vec<Pair<'a>> {
-    entry.record.headers().map(|header| Pair(Some(header.key), header.value)).collect()
-}
-
-impl Serialize for Pair<'_> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        let mut map = serializer.serialize_map(Some(2))?;
-        for (name, base64_name, bytes) in
-            [("key", "keyBase64", self.0), ("value", "valueBase64", self.1)]
-        {
-            match bytes.map(|bytes| str::from_utf8(bytes).map_err(|_| bytes)).transpose() {
-                Ok(text) => map.serialize_entry(name, &text)?,
-                Err(bytes) => map.serialize_entry(base64_name, &BASE64_STANDARD.encode(bytes))?,
-            }
-        }
-        map.end()
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -153,8 +146,16 @@ mod tests {
     }
 
     #[test]
+    fn a_cell_has_the_text_that_the_page_shows() {
+        let row = with_entry(record(1, "\0\0\0A"), |entry| csv_row(entry, &Decoders::default()));
+        assert!(row.ends_with(",,\"65\",\"[]\"\r\n"), "{row}");
+    }
+
+    #[test]
     fn csv_tells_null_from_empty_for_any_timestamp() {
-        let row = |timestamp| with_entry(record(timestamp, ""), csv_row);
+        let row = |timestamp| {
+            with_entry(record(timestamp, ""), |entry| csv_row(entry, &Decoders::default()))
+        };
         assert_eq!(
             row(1),
             "0,9007199254740993,1970-01-01T00:00:00.001Z,\"plain\",,\"\",\"[]\"\r\n"

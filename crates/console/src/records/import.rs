@@ -4,18 +4,14 @@
 //! - The whole input is validated before anything is produced.
 //! - An export yields its records byte for byte, without those that were not committed.
 
-use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
-
-use base64::prelude::{BASE64_STANDARD, Engine};
 use bytes::Bytes;
-use client::{Header, Record};
+use client::Record;
 use java::text_file::{NotText, decode};
-use serde::de::IgnoredAny;
-use serde::{Deserialize, Deserializer};
+use record_text::line::{Line, LineError, Reader};
+use serde::Deserialize;
 use thiserror::Error;
 
-use super::chunk::State;
+use crate::error::ApiError;
 
 const RECORD_COUNT_MAX: usize = 100_000;
 
@@ -42,7 +38,7 @@ pub(crate) struct Import {
 pub(crate) enum ImportError {
     #[error("read line {0}: {1}")]
     Line(usize, LineError),
-    #[error("the file has more than {RECORD_COUNT_MAX} records; use console-producer")]
+    #[error("the file has more than {RECORD_COUNT_MAX} records; use klamm produce")]
     TooMany,
     #[error("the file has no committed records")]
     Empty,
@@ -50,55 +46,17 @@ pub(crate) enum ImportError {
     Encoding(#[from] NotText),
 }
 
-#[derive(Debug, Error)]
-pub(crate) enum LineError {
-    #[error("{}", .0.to_string().replace("line 1 column", "column"))]
-    Json(#[from] serde_json::Error),
-    #[error("invalid base64: {0}")]
-    Base64(#[from] base64::DecodeError),
-    #[error("the field \"value\" is missing; write null for a tombstone")]
-    NoValue,
-    #[error("unknown field \"{0:.100}\"")]
-    UnknownField(String),
-    #[error("a header name must be UTF-8 text")]
-    HeaderName,
-    #[error("the file is from an export that failed")]
-    IncompleteExport,
-    #[error("a transaction marker cannot be produced")]
-    Marker,
-}
-
-#[derive(Deserialize)]
-struct Line {
-    partition: Option<i32>,
-    timestamp: Option<i64>,
-    state: Option<State>,
-    error: Option<String>,
-    #[serde(default)]
-    headers: Vec<Pair>,
-    #[serde(flatten)]
-    content: Pair,
-    /// Checked, so that a misspelt `key` does not write a null key.
-    #[serde(flatten)]
-    others: BTreeMap<String, IgnoredAny>,
-}
-
-#[derive(Deserialize)]
-#[serde(rename_all = "camelCase")]
-struct Pair {
-    key: Option<String>,
-    key_base64: Option<String>,
-    /// A missing field differs from null, so that a typo does not write a tombstone.
-    #[serde(default, deserialize_with = "present")]
-    value: Option<Option<String>>,
-    value_base64: Option<String>,
-}
-
 impl Import {
-    pub(crate) fn parse(topic: &str, layout: Layout, input: &Bytes) -> Result<Self, ImportError> {
-        let (topic, mut import) = (Arc::from(topic), Self::default());
+    /// Blocks while the reader fetches a schema.
+    pub(crate) fn parse(
+        reader: &mut Reader,
+        layout: Layout,
+        input: &Bytes,
+    ) -> Result<Self, ImportError> {
+        let (template, mut import) = (reader.template.clone(), Self::default());
+        let with_value = |value| Record { value: Some(value), ..template.clone() };
         if layout == Layout::Whole {
-            import.records.push(Record::new(topic, input.clone()));
+            import.records.push(with_value(input.clone()));
             return Ok(import);
         }
         // Only a byte-order mark indicates UTF-16, because a value may contain zero bytes.
@@ -108,102 +66,45 @@ impl Import {
         };
         let text = input.strip_prefix("\u{feff}".as_bytes()).unwrap_or(input);
         let lines = text.split(|it| *it == b'\n').map(|it| it.strip_suffix(b"\r").unwrap_or(it));
-        // A pending transaction may commit later in the file, which would import only its end.
-        let mut unstable = BTreeSet::new();
         for (number, line) in (1..).zip(lines).filter(|(_, line)| !line.is_empty()) {
-            let topic = Arc::clone(&topic);
-            let (record, state) = match layout {
+            let read = match layout {
                 Layout::Jsonl => {
-                    parse_line(topic, line).map_err(|it| ImportError::Line(number, it))?
+                    reader.read(line).map_err(|error| ImportError::Line(number, error))?
                 }
-                _ => (Record::new(topic, input.slice_ref(line)), State::Plain),
+                _ => Line::Record(with_value(input.slice_ref(line))),
             };
-            unstable.extend((state == State::Pending).then_some(record.partition));
-            match state.is_committed() && !unstable.contains(&record.partition) {
-                true if import.records.len() == RECORD_COUNT_MAX => {
+            match read {
+                Line::Record(_) if import.records.len() == RECORD_COUNT_MAX => {
                     return Err(ImportError::TooMany);
                 }
-                true => import.records.push(record),
-                false => import.uncommitted_count += 1,
+                Line::Record(record) => import.records.push(record),
+                Line::Uncommitted | Line::Undecided => import.uncommitted_count += 1,
             }
         }
         if import.records.is_empty() { Err(ImportError::Empty) } else { Ok(import) }
     }
+}
 
-    /// The record in one line of an export, committed or not.
-    pub(crate) fn of_line(topic: &str, line: &[u8]) -> Result<Self, LineError> {
-        match parse_line(topic.into(), line)? {
-            (_, state) if state.is_control() => Err(LineError::Marker),
-            (record, _) => Ok(Self { records: vec![record], uncommitted_count: 0 }),
+impl From<ImportError> for ApiError {
+    fn from(error: ImportError) -> Self {
+        match error {
+            ImportError::Line(_, LineError::Registry(error)) => error.into(),
+            ImportError::Line(_, LineError::Placement(reason)) => Self::conflict(format!(
+                "{reason}. Choose under \"Original partition\" whether to keep it"
+            )),
+            error => Self::bad_request(error),
         }
     }
-}
-
-fn parse_line(topic: Arc<str>, line: &[u8]) -> Result<(Record, State), LineError> {
-    let Line { partition, timestamp, state, error, headers, content, others } =
-        serde_json::from_slice(line)?;
-    if error.is_some() {
-        return Err(LineError::IncompleteExport);
-    }
-    let headers = headers.into_iter().map(|header| {
-        let [name, value] = header.decode()?;
-        let name = name.and_then(|name| String::from_utf8(name.into()).ok());
-        Ok(Header { key: name.ok_or(LineError::HeaderName)?, value })
-    });
-    let headers = headers.collect::<Result<_, LineError>>()?;
-    let ([key, value], timestamp) = (content.decode()?, timestamp.filter(|at_ms| *at_ms >= 0));
-    if let Some(name) = others.into_keys().find(|name| name != "topic" && name != "offset") {
-        return Err(LineError::UnknownField(name));
-    }
-    Ok((Record { topic, partition, timestamp, key, value, headers }, state.unwrap_or(State::Plain)))
-}
-
-impl Pair {
-    fn decode(self) -> Result<[Option<Bytes>; 2], LineError> {
-        if self.value.is_none() && self.value_base64.is_none() {
-            return Err(LineError::NoValue);
-        }
-        let bytes = |text: Option<String>, base64: Option<String>| match base64 {
-            Some(encoded) => BASE64_STANDARD.decode(encoded).map(|it| Some(it.into())),
-            None => Ok(text.map(Bytes::from)),
-        };
-        Ok([bytes(self.key, self.key_base64)?, bytes(self.value.flatten(), self.value_base64)?])
-    }
-}
-
-fn present<'de, D: Deserializer<'de>>(field: D) -> Result<Option<Option<String>>, D::Error> {
-    Option::deserialize(field).map(Some)
 }
 
 #[cfg(test)]
 mod tests {
-    use proptest::prelude::*;
-    use protocol::records::{self, NewRecord};
+    use record_text::line::Schemas;
 
     use super::*;
-    use crate::records::formats::{Format, json_line};
-    use crate::records::test_log::with_entry;
 
     fn parse(layout: Layout, input: impl Into<Bytes>) -> Result<Import, ImportError> {
-        Import::parse("t", layout, &input.into())
-    }
-
-    fn content() -> impl Strategy<Value = Option<Vec<u8>>> {
-        let text = any::<Vec<char>>().prop_map(|it| String::from_iter(it).into_bytes());
-        proptest::option::of(prop_oneof![Just(Vec::new()), any::<Vec<u8>>(), text])
-    }
-
-    proptest! {
-        #[test]
-        fn an_export_keeps_every_byte(key in content(), value in content(), header in content()) {
-            let (key, value, header) = (key.as_deref(), value.as_deref(), header.as_deref());
-            let headers = &[records::Header { key: b"h", value: header }; 2];
-            let record = NewRecord { timestamp_ms: 7, key, value, headers };
-            let line = with_entry(record, |entry| json_line("t", entry));
-            let read = parse(Layout::Jsonl, line).unwrap().records.remove(0);
-            prop_assert_eq!((read.key.as_deref(), read.value.as_deref()), (key, value));
-            prop_assert_eq!((read.headers[1].value.as_deref(), read.timestamp), (header, Some(7)));
-        }
+        Import::parse(&mut Reader::new("t", 1, Schemas::Unknown), layout, &input.into())
     }
 
     #[test]
@@ -225,29 +126,9 @@ mod tests {
     }
 
     #[test]
-    fn a_partition_ends_at_its_first_pending_record() {
-        let lines = [(0, "pending"), (0, "committed"), (1, "committed")]
-            .map(|(id, state)| format!(r#"{{"partition":{id},"state":"{state}","value":""}}"#));
-        let import = parse(Layout::Jsonl, lines.join("\n")).unwrap();
-        assert_eq!((import.records[0].partition, import.uncommitted_count), (Some(1), 2));
-    }
-
-    #[test]
     fn one_bad_line_rejects_the_file() {
-        let check = |line: &[u8], expected: &str| {
-            let input = [b"{\"value\":\"\"}\n", line].concat();
-            let message = parse(Layout::Jsonl, input).unwrap_err().to_string();
-            assert!(
-                message.starts_with("read line 2: ") && message.contains(expected),
-                "{message}"
-            );
-        };
-        check(br#"{"key":"k","vaule":"v"}"#, "tombstone");
-        check(br#"{"Key":"k","value":"v"}"#, "unknown field \"Key\"");
-        check(br#"{"valueBase64":"?"}"#, "base64");
-        check(br#"{"value":"","headers":[{"keyBase64":"/w==","value":""}]}"#, "header name");
-        check(format!("{{\"a\":{}", "[".repeat(10_000)).as_bytes(), "recursion");
-        check(&Format::Jsonl.failure("gone"), "export that failed");
+        let message = parse(Layout::Jsonl, "{\"value\":\"\"}\n{}").unwrap_err().to_string();
+        assert!(message.starts_with("read line 2: "), "{message}");
         assert!(matches!(parse(Layout::Lines, "a\n".repeat(100_001)), Err(ImportError::TooMany)));
     }
 }

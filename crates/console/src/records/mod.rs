@@ -1,8 +1,8 @@
 //! Reading, searching, exporting and producing records.
 //!
-//! `chunk`, `decoder`, `filter`, `columns`, `page`, `tail`, `formats` and `import` are pure, but
-//! for the look-ups of `schemas`. `reader` fetches, and `search`, `follow` and `export`
-//! connect it to them.
+//! `chunk`, `filter`, `columns`, `page`, `tail`, `formats` and `import` do no I/O, except that the
+//! crate `record-text` fetches schemas for them. `reader` fetches the records, and `search`,
+//! `follow` and `export` connect it to those modules.
 //!
 //! Invariants:
 //! - Reading joins no group and commits no offset. Neither reading nor producing creates a topic.
@@ -10,14 +10,12 @@
 
 pub(crate) mod chunk;
 mod columns;
-mod decoder;
 mod export;
 mod fetch_limit;
 mod filter;
 mod follow;
 mod formats;
 mod import;
-mod json_text;
 mod page;
 mod produce;
 mod ranges;
@@ -31,14 +29,13 @@ mod tail;
 pub(crate) mod test_log;
 
 pub(crate) use chunk::Entry;
-pub(crate) use decoder::Decoders;
 pub(crate) use export::Export;
 pub(crate) use follow::Follow;
-pub(crate) use formats::{Format, json_line};
+pub(crate) use formats::{Format, Source};
 pub(crate) use import::{Import, Layout};
 pub(crate) use produce::{Produced, produce};
 pub(crate) use reader::{Reader, decode};
 pub(crate) use row::Details;
-pub(crate) use schemas::{encode, reject_plain};
+pub(crate) use schemas::encode;
 pub(crate) use search::Search;
 pub(crate) use selection::Selection;

@@ -8,7 +8,6 @@ use client::{Admin, ErrorKind, Producer};
 use serde::Serialize;
 
 use super::import::Import;
-use super::reader::Reader;
 use crate::error::{ApiError, Result};
 use crate::json::Long;
 
@@ -27,10 +26,6 @@ pub(crate) struct Produced {
 
 pub(crate) async fn produce(admin: &Admin, topic: &str, import: Import) -> Result<Produced> {
     let Import { records, uncommitted_count } = import;
-    let reader = Reader::open(admin, topic).await?;
-    for partition in records.iter().filter_map(|record| record.partition) {
-        reader.partitions(Some(partition))?;
-    }
     admin.cluster().disable_auto_creation([topic.to_owned()]);
     let producer = Producer::builder(admin.cluster())
         .property("max.request.size", RECORD_BYTES_MAX.to_string())

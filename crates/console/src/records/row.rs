@@ -5,12 +5,12 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine};
 use protocol::records::TimestampType;
+use record_text::decoder::{Decoded, Decoder, Decoders, Reading};
+use record_text::json_text::{has_unicode_escapes, is_json, split_prefix};
 use serde::Serialize;
 
 use super::chunk::{Entry, State};
 use super::columns::Columns;
-use super::decoder::{Decoded, Decoder, Decoders, Reading};
-use super::json_text::{has_unicode_escapes, is_json, split_prefix};
 use crate::json::Long;
 
 const PREVIEW_BYTES: usize = 240;

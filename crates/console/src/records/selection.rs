@@ -1,11 +1,15 @@
 //! The records that a request selects: a topic, bounds and search conditions.
 
+use std::sync::Arc;
+
 use client::admin::OffsetSpec;
 use protocol::Collect;
+use record_text::Subjects;
+use record_text::decoder::{Decoder, Decoders};
+use record_text::search::Conditions;
 use serde::Deserialize;
 
 use super::columns::Columns;
-use super::decoder::{Decoder, Decoders};
 use super::filter::Filter;
 use super::page::Order;
 use super::ranges::{self, Ranges, intersect};
@@ -38,17 +42,20 @@ pub(crate) struct Selection {
     /// A JSON array of the paths of fields.
     columns: Option<String>,
     #[serde(skip)]
-    pub(crate) schema_registry: Option<schema::Registry>,
+    pub(crate) subjects: Option<Arc<Subjects>>,
 }
 
 impl Selection {
     pub(super) fn filter(&self) -> Result<Filter> {
-        let mut filter = Filter::parse(self.filter.as_deref().unwrap_or("[]"), self.committed)
-            .map_err(ApiError::bad_request)?;
-        (filter.since_ms, filter.until_ms) = (self.since, self.until);
         let decoders = Decoders::new(self.key_decoder, self.value_decoder).for_topic(&self.topic);
-        filter.decoders = decoders.with_registry(self.schema_registry.as_ref());
-        Ok(filter)
+        let decoders = decoders.with_subjects(self.subjects.clone());
+        let conditions = Conditions::parse(self.filter.as_deref().unwrap_or("[]"), decoders);
+        Ok(Filter {
+            conditions: conditions.map_err(ApiError::bad_request)?,
+            is_committed_only: self.committed,
+            since_ms: self.since,
+            until_ms: self.until,
+        })
     }
 
     pub(super) fn columns(&self) -> Result<Columns> {

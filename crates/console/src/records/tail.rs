@@ -128,7 +128,7 @@ impl Tail {
             update.rows.pop_front();
             update.skipped += 1;
         }
-        update.rows.push_back(Row::preview(entry, &self.filter.decoders, &self.columns));
+        update.rows.push_back(Row::preview(entry, self.filter.decoders(), &self.columns));
     }
 }
 
@@ -142,7 +142,7 @@ mod tests {
     const SEARCH: &str = r#"[{"part": "value", "operator": "notNull"}]"#;
 
     fn tail_after(conditions: &str, chunk: &Chunk) -> Tail {
-        let mut tail = Tail::new(Filter::parse(conditions, false).unwrap(), Columns::default());
+        let mut tail = Tail::new(Filter::of_conditions(conditions), Columns::default());
         tail.take(chunk, &mut walker()).unwrap();
         tail
     }

@@ -26,6 +26,11 @@ const SOURCES = {
   whole: "A file as one value",
   jsonl: "An export in JSON lines",
 };
+const PLACEMENTS = {
+  automatic: "Keep it if both topics have equally many",
+  keep: "Keep it",
+  ignore: "Ignore it, and hash the key as Java does",
+};
 
 /**
  * @param {string} topic
@@ -54,7 +59,7 @@ export function produceDialog(topic, onProduced) {
       record: [key.element, value.element, field("Headers", headers, "One per line.")],
       lines: upload,
       whole: upload,
-      jsonl: [upload, placement.originals],
+      jsonl: [upload, ...placement.originals],
     }),
     session.hasSchemas && [keys.element, values.element, unchecked.element],
   ];
@@ -69,7 +74,7 @@ export function produceDialog(topic, onProduced) {
     const isTyped = source.value === "record";
     const body = isTyped ? typedRecord() : file.files?.[0];
     if (body && body.size > UPLOAD_BYTES_MAX) {
-      throw new Error(`the file is larger than ${bytes(UPLOAD_BYTES_MAX)}; use klamm produce`);
+      throw new Error(`the file is larger than ${bytes(UPLOAD_BYTES_MAX)}; use klamm produce --format json for an export`);
     }
     const params = {
       topic,
@@ -124,14 +129,14 @@ function report({ count, uncommittedCount, last: [partition, offset] }) {
 
 function placementFields() {
   const partition = numberInput(0, { placeholder: "By key" });
-  const partitions = checkbox("Keep the original partition");
+  const placement = select(PLACEMENTS);
   const timestamps = checkbox("Keep the original timestamp");
   return {
     partition: field("Partition", partition),
-    originals: fieldRow(partitions.element, timestamps.element),
+    originals: [field("Original partition", placement), timestamps.element],
     read: () => ({
       partition: numberOf(partition),
-      keepsPartitions: partitions.input.checked,
+      placement: placement.value,
       keepsTimestamps: timestamps.input.checked,
     }),
   };

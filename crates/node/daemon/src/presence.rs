@@ -9,7 +9,11 @@ use process::statement::{
 
 pub(crate) fn serving(node: &Node, config: &BrokerConfig) -> ServingStatement {
     let cluster_id = node.identity().cluster_id.clone();
-    ServingStatement { cluster_id, listeners: advertised_listeners(node, config) }
+    let (listeners, quorum) = (advertised_listeners(node, config), &config.quorum);
+    let own = listeners.iter().filter(|it| it.is_for_controllers).map(|it| it.address.port);
+    let voters = quorum.voters.iter().map(|voter| voter.address.port);
+    let quorum_ports = own.chain(voters).chain(quorum.bootstrap_servers.iter().map(|it| it.port));
+    ServingStatement { cluster_id, quorum_ports: quorum_ports.collect(), listeners }
 }
 
 pub(crate) fn condition(of_node: &broker::node::Condition) -> Condition {

@@ -56,7 +56,7 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         words: &["produce"],
         tool: "kafka-produce",
-        about: "Write lines of standard input to a topic.",
+        about: "Write lines, or saved records, to a topic.",
         grammar: short::produce::CONTROL.grammar(),
         marks_failures: false,
         run: short::produce::run,
@@ -64,7 +64,7 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         words: &["consume"],
         tool: "kafka-consume",
-        about: "Print all, the last or the new records of a topic.",
+        about: "Print, search or save the records of a topic.",
         grammar: short::consume::CONTROL.grammar(),
         marks_failures: false,
         run: short::consume::run,
@@ -72,10 +72,10 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         words: &["groups", "list"],
         tool: "kafka-groups-list",
-        about: "List groups of all types.",
-        grammar: short::groups::LIST.grammar(),
+        about: "List groups of all types, with their lag.",
+        grammar: short::groups::listing::CONTROL.grammar(),
         marks_failures: false,
-        run: short::groups::list,
+        run: short::groups::listing::list,
     },
     Command {
         words: &["groups", "describe"],
@@ -88,10 +88,10 @@ pub(super) const COMMANDS: &[Command] = &[
     Command {
         words: &["groups", "seek"],
         tool: "kafka-groups-seek",
-        about: "Rewind or advance a group.",
-        grammar: short::groups::SEEK.grammar(),
+        about: "Rewind a group, or skip a record.",
+        grammar: short::groups::seek::CONTROL.grammar(),
         marks_failures: false,
-        run: short::groups::seek,
+        run: short::groups::seek::seek,
     },
     Command {
         words: &["groups", "delete"],

@@ -75,18 +75,14 @@ async fn query_brokers(noun: Noun, position: &Position) -> Result<Vec<String>> {
 }
 
 async fn query_service(service: Service, position: &Position) -> Result<Vec<String>> {
-    let target = Target::of_tool(&connection_options(position)?, None, [])?;
     let (default_url, path) = match service {
         Service::Registry => ("127.0.0.1:8081", "/subjects"),
         Service::Connect => ("127.0.0.1:8083", "/connectors"),
     };
     let (url, user) = (position.last_value("url"), position.last_value("user"));
-    let endpoint = services::required(
-        &target,
-        service,
-        &Given { url, user, ..Given::default() },
-        default_url,
-    )?;
+    let given = Given { url, user, ..Given::default() };
+    let values = connection_options(position)?;
+    let (_, endpoint) = Target::choose_service(&values, service, &given, default_url)?;
     let request = RestRequest::new(Method::GET, path, "");
     Ok(serde_json::from_slice(
         &services::client(&endpoint).send(&endpoint.url, request).await?.body,

@@ -32,13 +32,13 @@ pub(super) fn fits(written: &[String], printed: &[String], order: Order) -> bool
     fit_in_order(&written, &printed)
 }
 
-/// Lines that are not blank, with single blanks.
+/// Lines that are not blank, with single blanks. The manual omits the line that names the cluster.
 fn shown(lines: &[String]) -> Vec<String> {
     let lines = lines.iter().map(|line| {
         let words: Vec<&str> = line.split_whitespace().collect();
         words.join(" ")
     });
-    lines.filter(|line| !line.is_empty()).collect()
+    lines.filter(|line| !line.is_empty() && !line.starts_with("Changing the ")).collect()
 }
 
 fn partition(line: &str) -> &str {

@@ -33,7 +33,7 @@ pub const TOOL: Tool = Tool {
     about: "Produces the records that a broker saved when it truncated its log. Records of \
             transactions are produced only if their commit marker was saved too.",
     options: &[
-        OptionSpec::BOOTSTRAP_SERVER.not_required(),
+        target::local::SERVERS_OPTION,
         OptionSpec::optional("command-config", "FILE", "A properties file for the producer."),
         OptionSpec::required(
             "directory",
@@ -47,6 +47,7 @@ pub const TOOL: Tool = Tool {
             "TOPIC",
             "Produce to partition 0 of this topic, instead of the original partition.",
         ),
+        target::YES,
     ],
 };
 
@@ -118,12 +119,9 @@ async fn produce(
     segments: &SavedSegments,
     (topic, partition): (&str, i32),
 ) -> Result<()> {
-    anyhow::ensure!(
-        parsed.values.provides("bootstrap-server"),
-        "--execute requires --bootstrap-server"
-    );
     let target = producer_target(parsed, segments)?;
     let cluster = producing::connect(&target, topic).await?;
+    target.confirm(&format!("produce the records to {topic}"))?;
     let producer = producing::non_transactional(&cluster, &target.properties)?;
     let failure = Arc::new(OnceLock::new());
     let mut batches = segments.replayed_batches();
@@ -151,7 +149,7 @@ async fn produce(
 
 /// The properties of `--command-config`. The default size limits admit the largest saved record.
 fn producer_target(parsed: &Parsed, segments: &SavedSegments) -> Result<Target> {
-    let mut target = parsed.target()?;
+    let mut target = Target::choose_brokers(&parsed.values)?;
     let size = DEFAULT_BUFFER_MEMORY.max(2 * segments.record_bytes_max());
     for name in ["max.request.size", "buffer.memory"] {
         target.properties.set_default(name, size.to_string());

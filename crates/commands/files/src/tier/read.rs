@@ -11,10 +11,10 @@ use process::Control;
 use protocol::compression::Decompressor;
 use protocol::ids::Offset;
 use protocol::records::{BatchHeader, INFLATED_BYTES_MAX, RecordView, StoredBatches};
+use record_text::line::{self, Origin, has_line_break};
 use remote_log::bucket::Bucket;
 use terminal::arguments::{OptionSpec, Values};
 use terminal::call::Call;
-use terminal::json_line::{Object, array};
 use terminal::output::{Output, with_buffer};
 use tier::Link;
 
@@ -48,6 +48,7 @@ struct Reader<'a> {
     start: Offset,
     is_committed: bool,
     left_count: u64,
+    partition_count: Option<usize>,
     /// The last offsets of the transactions to skip, by producer id and first offset.
     skipped: BTreeMap<(i64, Offset), Offset>,
 }
@@ -74,8 +75,17 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         listings.retain(|index, _| only.is_none_or(|only| only == i64::from(*index)));
         ensure!(!listings.is_empty(), "the store has no segment of that partition");
         let skipped = BTreeMap::new();
-        let mut reader =
-            Reader { bucket, out: &mut *out, start, is_committed, left_count, skipped };
+        let partition_count =
+            topics[0].noted_partition_count().and_then(|count| count.try_into().ok());
+        let mut reader = Reader {
+            bucket,
+            out: &mut *out,
+            start,
+            is_committed,
+            left_count,
+            partition_count,
+            skipped,
+        };
         for (index, listing) in listings {
             let partition = topics[0].partition(bucket, index, &listing).await?;
             let read = reader.read(&partition).await;
@@ -173,20 +183,29 @@ impl Reader<'_> {
                 && begun.is_some_and(|(_, last)| offset <= *last)
     }
 
-    fn print(&mut self, partition: &Partition, record: &RecordView<'_>) -> std::io::Result<()> {
+    fn print(&mut self, partition: &Partition, record: &RecordView<'_>) -> Result<()> {
+        let (name, value) = (&partition.name, record.value.unwrap_or(b"null"));
         let Some(objects) = self.out.objects() else {
-            self.out.write_all(record.value.unwrap_or(b"null"))?;
-            return self.out.write_all(b"\n");
+            ensure!(
+                self.out.is_terminal() || !has_line_break(value),
+                "the value at offset {} has a line break, and would look like several records; pass \
+                 --output json",
+                record.offset
+            );
+            self.out.write_all(value)?;
+            return Ok(self.out.write_all(b"\n")?);
         };
-        let headers = record.headers().map(|header| {
-            Object::new()
-                .with_bytes("key", Some(header.key))
-                .with_bytes("value", header.value)
-                .finish()
-        });
-        let object =
-            partition.object().with("offset", record.offset).with("timestamp", record.timestamp_ms);
-        let object = object.with_json("headers", &array(headers));
-        objects.print(object.with_bytes("key", record.key).with_bytes("value", record.value))
+        let origin = Origin {
+            topic: name.topic.as_str(),
+            topic_id: Some(&name.topic_id.to_string()),
+            partition: name.partition,
+            partition_count: self.partition_count,
+            offset: record.offset,
+            timestamp: record.timestamp_ms,
+            state: None,
+        };
+        let mut text = Vec::new();
+        line::write(&origin, record, None, &mut text)?;
+        Ok(objects.print_lines(&text)?)
     }
 }

@@ -39,7 +39,7 @@ pub const CONTROL: Control = Control {
              prefix needs this option.",
         ),
         OptionSpec::flag("all", "Restore every topic that the cluster lacks."),
-        OptionSpec::BOOTSTRAP_SERVER,
+        target::local::SERVERS_OPTION,
         OptionSpec::optional("command-config", "FILE", "A properties file for the admin client."),
         CONFIG,
         OptionSpec::HELP,
@@ -57,6 +57,7 @@ pub const CONTROL: Control = Control {
         ),
         TOPIC_ID,
         URL,
+        target::YES,
     ],
     operand: "",
 };
@@ -75,7 +76,6 @@ struct Summary {
 
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let Some(values) = CONTROL.read(call, out)? else { return Ok(ExitCode::SUCCESS) };
-    ensure!(values.provides("bootstrap-server"), "--bootstrap-server is missing");
     let is_named = values.has("topic") || values.has("topic-id");
     ensure!(is_named != values.has("all"), "name a topic with --topic, or use --all");
     ensure!(is_named || !values.has("partitions"), "--partitions needs --topic");
@@ -85,7 +85,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let (location, bucket) = (store.location(), &connect(store));
         let mut topics = topics(bucket, &values).await?;
         ensure!(!topics.is_empty(), "the store has no topic below this prefix");
-        let target = Target::of_options(&values)?;
+        let target = Target::choose_brokers(&values)?;
         let admin = &Admin::new(&cluster::connect(&target).await?)?;
         let described = admin.describe_cluster().await?;
         let broker = described.nodes.first().context("no broker runs")?.id;
@@ -99,6 +99,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         );
         let is_borrowed = !is_own_prefix && !values.has("adopt");
         skip_unrestorable(&mut topics, admin, is_named).await?;
+        target.confirm("restore topics")?;
         let mut summaries = Vec::new();
         for topic in &topics {
             let created = create(bucket, admin, topic, template.clone(), is_borrowed).await;

@@ -156,7 +156,7 @@ impl LineSender {
             match self.lines.try_next().context(READ)? {
                 Next::Line(line) => return Ok(Some(line)),
                 Next::End => return Ok(None),
-                Next::Nothing => {}
+                Next::Nothing | Next::TooLong => {}
             }
             if self.flushes_when_idle {
                 match timeout(IDLE, self.lines.wait()).await {

@@ -19,19 +19,36 @@ pub(super) fn write(plan: &Plan, with_groups: bool) -> String {
     text
 }
 
-/// Parses a plan. Lines without a group belong to `only_group`. Spreadsheets may export semicolons
+/// A line of a file of offsets. Its `number` counts from 1.
+pub struct OffsetLine {
+    pub number: usize,
+    pub group: String,
+    pub partition: TopicPartition,
+    pub offset: i64,
+}
+
+/// Parses a plan. Of several lines for one partition, the last counts.
+pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
+    let mut plan = Plan::new();
+    for OffsetLine { group, partition, offset, .. } in lines(text, only_group)? {
+        plan.entry(group).or_default().insert(partition, offset);
+    }
+    Ok(plan)
+}
+
+/// Parses a file. Lines without a group belong to `only_group`. Spreadsheets may export semicolons
 /// or tabs as separators, trailing empty values and empty lines, so all of these are accepted.
 ///
 /// # Errors
 /// Fails if a line is malformed, or if the file has no offsets.
-pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
+pub fn lines(text: &str, only_group: Option<&str>) -> Result<Vec<OffsetLine>> {
     let first = text.lines().find(|line| !line.trim().is_empty());
     let first = first.unwrap_or_default();
     let has_values = |separator: &char| matches!(values(first, *separator).len(), 3 | 4);
     let separator = [',', ';', '\t'].into_iter().find(has_values);
     let separator = separator.unwrap_or(',');
     let only_group = only_group.filter(|_| values(first, separator).len() != 4);
-    let mut plan = Plan::new();
+    let mut plan = Vec::new();
     for (index, line) in text.lines().enumerate() {
         let values = values(line, separator);
         let mut values = values.iter().map(|value| value.trim());
@@ -49,8 +66,8 @@ pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
         let number = |name, text: &str| format!("{}: {name} `{text}` is not a number", what());
         let id = id.parse().map_err(|_| anyhow!(number("partition", id)))?;
         let offset = offset.parse().map_err(|_| anyhow!(number("offset", offset)))?;
-        let offsets = plan.entry(group.to_owned()).or_default();
-        offsets.insert(TopicPartition::new(topic, id), offset);
+        let (group, partition) = (group.to_owned(), TopicPartition::new(topic, id));
+        plan.push(OffsetLine { number: index + 1, group, partition, offset });
     }
     if plan.is_empty() {
         bail!("read plan: the file is empty");
@@ -58,11 +75,10 @@ pub(crate) fn read(text: &str, only_group: Option<&str>) -> Result<Plan> {
     Ok(plan)
 }
 
-/// Returns the number of the first line that names `partition`, counting from 1.
-pub(super) fn line_of(text: &str, partition: &TopicPartition) -> Option<usize> {
-    let has_partition = |plan: Plan| plan.values().any(|offsets| offsets.contains_key(partition));
-    let index = text.lines().position(|line| read(line, Some("")).is_ok_and(has_partition))?;
-    Some(index + 1)
+/// Returns the number of the first line that names `partition` for `group`.
+pub(super) fn line_of(text: &str, group: &str, partition: &TopicPartition) -> Option<usize> {
+    let mut lines = lines(text, Some(group)).ok()?.into_iter();
+    lines.find(|line| line.group == group && line.partition == *partition).map(|line| line.number)
 }
 
 /// Quotes a value if it is long or may contain special characters, as Kafka's tool does.

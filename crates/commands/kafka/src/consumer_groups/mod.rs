@@ -42,6 +42,7 @@ pub use options::TOOL;
 pub(crate) use reset::{ago_ms, moment_ms};
 
 // Klamm's short commands also use these items.
+pub use csv::{OffsetLine, lines as offset_lines};
 pub use offsets::{rows as offset_rows, table as offsets_table};
 pub use plan::table as plan_table;
 
@@ -53,7 +54,7 @@ pub(super) use members::assignment_cell;
 pub(super) use options::{check_describe, check_scenario, check_scope, check_values, timeout};
 pub(super) use reset::{named_partitions, new_offsets, print_plan, tell_of_active_group};
 pub(super) use scope::Scope;
-pub(super) use states::state_cell;
+pub use states::state_cell;
 pub(super) use summary::coordinator_cell;
 
 /// Runs the tool.

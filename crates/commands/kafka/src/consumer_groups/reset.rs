@@ -138,7 +138,7 @@ pub(crate) async fn new_offsets(
     if let (Err(_), Some(path)) = (&offsets, values.last("from-file"))
         && let Some(unknown) = cluster::first_unknown(groups.cluster(), listed.iter()).await
     {
-        let line = text_file::read(path).ok().and_then(|text| csv::line_of(&text, unknown));
+        let line = text_file::read(path).ok().and_then(|text| csv::line_of(&text, group, unknown));
         let place = line.map_or_else(|| path.to_owned(), |line| format!("line {line} of {path}"));
         terminal::complain(
             &format!("The cluster lacks {unknown}, at {place}."),

@@ -47,7 +47,7 @@ impl fmt::Display for State {
 }
 
 /// Returns the cell for a state. The cell is highlighted if the group is dead or rebalancing.
-pub(crate) fn state_cell(name: Option<&str>) -> Cell {
+pub fn state_cell(name: Option<&str>) -> Cell {
     let cell = match name {
         Some(name) => Cell::of(name),
         None => Cell::with_text(Value::Null, "Unknown"),

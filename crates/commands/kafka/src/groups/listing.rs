@@ -2,9 +2,6 @@
 
 use client::admin::{GroupListing, GroupType};
 use terminal::output::{Cell, Column, Layout, Table, Width};
-use terminal::words::printable;
-
-use crate::consumer_groups::state_cell;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(super) enum Filter {
@@ -51,25 +48,6 @@ pub(super) fn table(groups: &[GroupListing]) -> Table {
         ],
         rows,
     }
-}
-
-/// A row for each group with its state, for `klamm groups list`.
-pub fn table_with_states(groups: &[GroupListing]) -> Table {
-    let rows = groups.iter().map(|group| {
-        vec![
-            Cell::with_text(&*group.group_id, printable(group.group_id.as_bytes())),
-            Cell::of(group.group_type.map(GroupType::name)),
-            Cell::with_text(&*group.protocol_type, printable(group.protocol_type.as_bytes())),
-            state_cell(group.state.as_deref()),
-        ]
-    });
-    let columns = vec![
-        Column::fitted("group", "GROUP").essential(),
-        Column::fitted("type", "TYPE"),
-        Column::fitted("protocol", "PROTOCOL"),
-        Column::new("state", "STATE", Width::Fixed(0)).essential(),
-    ];
-    Table { layout: Layout::HEADED_AT_ONCE, columns, rows: rows.collect() }
 }
 
 #[cfg(test)]

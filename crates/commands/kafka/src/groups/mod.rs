@@ -22,8 +22,6 @@ use crate::support::single_value::SingleValue;
 
 use listing::Filter;
 
-pub use listing::table_with_states;
-
 pub const TOOL: Tool = Tool {
     about: "Lists groups of all types.",
     options: &[

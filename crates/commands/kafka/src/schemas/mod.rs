@@ -11,21 +11,18 @@ mod encoding;
 mod omitted;
 #[cfg(feature = "schemas")]
 mod settings;
-#[cfg(feature = "schemas")]
-mod subjects;
 
 use anyhow::Result;
-use client::{ConsumerRecord, Properties};
+use client::Properties;
 use target::Target;
 use target::profiles::is_connection_key;
 
 #[cfg(not(feature = "schemas"))]
-pub use omitted::{Decoder, Encoder, GivenSchema, Subjects, is_registry_failure};
+pub use omitted::{Decoder, Encoder, GivenSchema, is_registry_failure};
 #[cfg(feature = "schemas")]
 pub use {
     decoding::{Decoder, is_registry_failure},
     encoding::{Encoder, GivenSchema},
-    subjects::Subjects,
 };
 
 /// The package of Confluent's deserializers.
@@ -37,37 +34,6 @@ pub enum Format {
     Avro,
     Json,
     Protobuf,
-}
-
-/// The key or the value of a record.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Field {
-    Key,
-    Value,
-}
-
-impl Field {
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Key => "key",
-            Self::Value => "value",
-        }
-    }
-
-    pub fn of(self, record: &ConsumerRecord) -> Option<&[u8]> {
-        match self {
-            Self::Key => record.key.as_deref(),
-            Self::Value => record.value.as_deref(),
-        }
-    }
-}
-
-/// A key or a value that has a schema.
-#[derive(Debug)]
-pub struct Decoded {
-    pub json: String,
-    /// A number, or a GUID as text.
-    pub schema_id: serde_json::Value,
 }
 
 /// Returns the class name of Confluent's formatter or reader for a format. `kind` ends the name.

@@ -1,13 +1,11 @@
-//! The replacements of `decoding`, `encoding` and `subjects` in a build without the feature
-//! `schemas`.
+//! The replacements of `decoding` and `encoding` in a build without the feature `schemas`.
 
 use std::borrow::Cow;
-use std::collections::BTreeMap;
 
 use anyhow::{Error, Result, ensure};
 use client::{ConsumerRecord, Properties, Record};
 
-use super::{Decoded, Field, Format};
+use super::Format;
 
 fn refusal() -> Error {
     process::omitted::error("a record format with a schema", "schemas")
@@ -48,27 +46,6 @@ impl GivenSchema {
 
 impl Encoder {
     pub async fn encode(&self, _: &mut Record, _number: u64) -> Result<()> {
-        match *self {}
-    }
-}
-
-#[derive(Debug)]
-pub enum Subjects {}
-
-impl Subjects {
-    pub fn new(_: BTreeMap<String, String>) -> Result<Self> {
-        Err(refusal().context("use the cluster's schema registry; --raw skips it"))
-    }
-
-    pub fn decode(&self, _: &ConsumerRecord, _: Field) -> Result<Option<Decoded>> {
-        match *self {}
-    }
-
-    pub async fn ids(&self, _: &str, _: Field, _with_earlier: bool) -> Result<Vec<u32>> {
-        match *self {}
-    }
-
-    pub fn encode(&self, _: u32, _: &str) -> Result<Result<Vec<u8>, String>> {
         match *self {}
     }
 }

@@ -77,7 +77,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let arguments = Arguments { tool: &TOOL, program: &call.program, values };
     let control = CONTROLS.into_iter().find(|name| arguments.values.has(name));
     if let Some(control) = control {
-        let allowed = [control, SERVER.long, CONFIG.long, YES.long];
+        let allowed = [control, SERVER.long, CONFIG.long, YES.long, OptionSpec::PROFILE.long];
         if let Some((other, _)) =
             arguments.values.in_order().find(|(name, _)| !allowed.contains(name))
         {
@@ -92,6 +92,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let (limits, seconds) = (arguments.limits()?, seconds.unwrap_or(SAMPLE_SECONDS));
     runtime::run(async {
         let session = arguments.connect().await?;
+        if control.is_some_and(|control| control != "status") {
+            session.target.announce();
+        }
         match control {
             Some("status") => Ok(status::print(&session.store.state().await?, out)?),
             Some("cancel") => cancel(&session, out).await,
@@ -153,6 +156,7 @@ async fn balance(
     }
     out.flush()?;
     confirm(&risks, values)?;
+    session.target.confirm("make these moves")?;
     // Keep the id of an order that was interrupted, so that its copies continue.
     let earlier =
         state.orders.get(&OrderKey::Cluster).filter(|it| is_continuing && it.task == order.task);

@@ -93,6 +93,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let session = arguments.connect().await?;
         let work = Decommission { session: &session, id, directory, limits };
         if arguments.values.has(CANCEL.long) {
+            session.target.announce();
             work.cancel(out).await
         } else {
             work.run(&arguments, out).await
@@ -117,6 +118,7 @@ impl Decommission<'_> {
         check_plan(&plan, &survey, arguments.values.has(FEWER_RACKS.long))?;
         risks.extend(plan_report::risks(&self.session.cluster, &plan, &survey, self.limits).await);
         confirm(&risks, &arguments.values)?;
+        self.session.target.confirm(&format!("decommission {}", self.subject()))?;
         let store = self.session.store.created().await?;
         store.set_order(key, Some(&order)).await?;
         if let Err(error) = self.cordon(&order, &survey).await {
@@ -417,7 +419,7 @@ impl Decommission<'_> {
                 "broker {id} is down; when it runs again, check its dynamic {CORDON}"
             ));
         } else if let Err(error) = self.lift_cordon(&order).await {
-            let (error, connection) = (without_classes(&error), &self.session.connection);
+            let (error, connection) = (without_classes(&error), &self.session.target.options());
             terminal::warn(format_args!(
                 "{error}\nBroker {id} stays cordoned. To lift all its cordons, run: klamm configs \
                  {connection} --alter --broker {id} --delete-config {CORDON}"

@@ -40,6 +40,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     let id = arguments.broker_id()?;
     runtime::run(async {
         let session = arguments.connect().await?;
+        session.target.announce();
         match arguments.values.has(END.long) {
             true => end(&session, id, out).await,
             false => begin(&session, id, &arguments, out).await,

@@ -66,8 +66,7 @@ struct Arguments<'a> {
 struct Session {
     cluster: Administration,
     store: SharedStore,
-    /// The options that connect a suggested command to the same cluster.
-    connection: String,
+    target: Target,
 }
 
 /// Prints the progress of the executors.
@@ -126,11 +125,11 @@ impl Arguments<'_> {
     }
 
     async fn connect(&self) -> Result<Session> {
-        let mut target = Target::of_options(&self.values)?.or_local()?;
+        let mut target = Target::choose_brokers(&self.values)?;
         target.properties.set_default("client.id", GROUP);
         let cluster = cluster::administration(&target, FirstCall::new("listNodes")).await?;
         let store = SharedStore::new(&cluster.admin);
-        Ok(Session { cluster, store, connection: target.options() })
+        Ok(Session { cluster, store, target })
     }
 }
 
@@ -140,7 +139,7 @@ impl Session {
     }
 
     fn command(&self, name: &str, arguments: &str) -> String {
-        format!("klamm cluster {name} {} {arguments}", self.connection)
+        format!("klamm cluster {name} {} {arguments}", self.target.options())
     }
 
     /// Waits until the executors' group has a coordinator. In a new cluster, the lookup creates the

@@ -28,7 +28,7 @@ pub const CONTROL: Control = Control {
     about: "Creates or updates the connector of each FILE, after validating all of them. A file \
             has properties, a JSON object of keys and values, or a JSON object with the fields \
             name and config. The FILE - is standard input.",
-    options: options![DRY_RUN],
+    options: options![DRY_RUN, target::YES],
     operand: "FILE...",
 };
 
@@ -51,6 +51,9 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             changes.push((connector, change));
         }
         let is_dry_run = session.values.has(DRY_RUN.long);
+        if !is_dry_run && changes.iter().any(|(_, change)| !matches!(change, Change::None)) {
+            session.confirm("apply these connectors")?;
+        }
         for (connector, change) in changes {
             let name = &connector.name;
             if !is_dry_run {

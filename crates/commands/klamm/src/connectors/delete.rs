@@ -25,13 +25,14 @@ const KEEP_SLOT: OptionSpec =
 
 pub const CONTROL: Control = Control {
     about: "Deletes connectors. Their offsets remain, for a new connector of the same name.",
-    options: options![DROP_SLOT, KEEP_SLOT],
+    options: options![DROP_SLOT, KEEP_SLOT, target::YES],
     operand: "CONNECTOR...",
 };
 
 pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&CONTROL, call, out, |session, out| {
         session.values.exclude(DROP_SLOT.long, &[KEEP_SLOT.long]).map_err(Error::msg)?;
+        session.confirm(&format!("delete {}", session.operands.join(", ")))?;
         for name in &session.operands {
             let resources = list(session, name)?;
             let drops = session.values.has(DROP_SLOT.long) || offer(session, name, &resources)?;

@@ -62,6 +62,7 @@ fn for_each(
     result: &str,
 ) -> impl FnOnce(&Session, &mut dyn Output) -> Result<ExitCode> {
     move |session, out| {
+        session.announce()?;
         for name in &session.operands {
             session.send(method.clone(), &connector_path(name, suffix), "")?;
             report(out, name, result)?;

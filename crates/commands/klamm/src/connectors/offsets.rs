@@ -35,7 +35,7 @@ const RESET: OptionSpec = OptionSpec::flag(
 pub const CONTROL: Control = Control {
     about: "Shows the committed offsets of a connector. To alter or reset them, stop the connector \
             first.",
-    options: options![ALTER, RESET],
+    options: options![ALTER, RESET, target::YES],
     operand: "CONNECTOR",
 };
 
@@ -48,9 +48,13 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             Some(file) => {
                 let text = text_file::read(file)?;
                 check_entries(&text)?;
+                session.confirm(&format!("alter the offsets of {name}"))?;
                 session.send(Method::PATCH, &path, &text)?
             }
-            None if session.values.has(RESET.long) => session.send(Method::DELETE, &path, "")?,
+            None if session.values.has(RESET.long) => {
+                session.confirm(&format!("delete the offsets of {name}"))?;
+                session.send(Method::DELETE, &path, "")?
+            }
             None => return print(&session.send_for_text(Method::GET, &path, "")?, out),
         };
         report(out, name, response["message"].as_str().unwrap_or_default())?;

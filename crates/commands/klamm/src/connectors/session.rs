@@ -22,7 +22,8 @@ use terminal::output::{Format, Output};
 pub(super) const URL: OptionSpec = OptionSpec::optional(
     "url",
     "URL",
-    "The REST API of a worker. Default: $KLAMM_CONNECT_URL, or else http://127.0.0.1:8083.",
+    "The REST API of a worker. Default: that of the profile, $KLAMM_CONNECT_URL, that of the \
+     cluster on this machine, or else http://127.0.0.1:8083.",
 );
 pub(super) const USER: OptionSpec = OptionSpec::optional(
     "user",
@@ -41,7 +42,7 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use $crate::connectors::session::{JSON, URL, USER};
         use target::https::{CA_FILE, TLS_CONFIG};
-        &[$($own,)* OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
+        &[$($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
     }};
 }
 pub(super) use options;
@@ -51,6 +52,7 @@ pub(super) struct Session {
     pub operands: Vec<String>,
     url: String,
     client: RestClient,
+    target: Target,
 }
 
 /// A response with the status 404.
@@ -101,16 +103,26 @@ pub(super) fn optional<T>(result: Result<T>) -> Result<Option<T>> {
 }
 
 impl Session {
+    /// Names the cluster before a change that can be undone.
+    pub(super) fn announce(&self) -> Result<()> {
+        self.target.check_cluster().map(|()| self.target.announce())
+    }
+
+    /// Names the cluster before a change that cannot be undone, and asks if it is only a default.
+    pub(super) fn confirm(&self, change: &str) -> Result<()> {
+        self.target.check_cluster().and_then(|()| self.target.confirm(change))
+    }
+
     fn new(values: Values, operands: Vec<String>) -> Result<Self> {
         let (url, user) = (values.last(URL.long), values.last(USER.long));
         let given = Given { url, user, tls: tls_settings(&values)? };
-        let target = Target::of_tool(&values, None, [])?;
-        let endpoint = services::required(&target, Service::Connect, &given, DEFAULT_URL)?;
+        let (target, endpoint) =
+            Target::choose_service(&values, Service::Connect, &given, DEFAULT_URL)?;
         let (client, url) = (services::client(&endpoint), endpoint.url);
         if operands.iter().any(String::is_empty) {
             bail!("an argument is empty");
         }
-        Ok(Self { values, operands, url, client })
+        Ok(Self { values, operands, url, client, target })
     }
 
     pub(super) fn get(&self, path: &str) -> Result<Value> {

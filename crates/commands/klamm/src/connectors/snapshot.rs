@@ -24,7 +24,7 @@ const STOP: OptionSpec =
 pub const CONTROL: Control = Control {
     about: "Sends the existing rows of tables while a PostgreSQL source keeps streaming. A TABLE \
             is a schema.table or a pattern. The task restarts once.",
-    options: options![STOP],
+    options: options![STOP, target::YES],
     operand: "CONNECTOR TABLE...",
 };
 
@@ -51,6 +51,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let id = signals.iter().map(id_of).fold(executed, i64::max).saturating_add(1).max(now_ms);
         signals.push(json!({"id": id, "type": kind, "data": {"data-collections": tables}}));
         let patch = json!({SIGNALS: Value::from(signals).to_string()});
+        session.confirm(&format!("signal {name}"))?;
         session.send(Method::PATCH, &path, &patch.to_string())?;
         report(out, name, result)?;
         Ok(ExitCode::SUCCESS)

@@ -113,7 +113,7 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
 
 impl Check {
     fn of(values: &Values, timeout: Duration, transaction_minutes: u32) -> Result<Self> {
-        let mut target = Target::of_options(values)?.or_local()?;
+        let mut target = Target::choose_brokers(values)?;
         target.properties.set_default("client.id", ADMIN_CLIENT_ID);
         Ok(Self {
             target,
@@ -161,7 +161,10 @@ impl Check {
             Err(error) => {
                 let (servers, reason) = (self.target.servers(), failure::words_of(&error));
                 let object = Object::new().with("timestamp", clock::wall_ms());
-                let object = object.with("status", "unreachable").with("error", reason.as_str());
+                let object = object
+                    .with("target", self.target.name())
+                    .with("status", "unreachable")
+                    .with("error", reason.as_str());
                 let next_step = match error.downcast_ref().map(client::Error::kind) {
                     Some(ErrorKind::Tls | ErrorKind::Authentication) => {
                         "Check the security settings in the file of --command-config, or pass \
@@ -177,12 +180,13 @@ impl Check {
                         Some(running) => format!("On this machine, {running}."),
                         None => next_step.to_owned(),
                     };
-                    format!("The cluster at {servers} is unreachable: {reason}\n{next_step}\n")
+                    let name = self.target.name().replacen("the", "The", 1);
+                    format!("{name} is unreachable: {reason}\n{next_step}\n")
                 })?;
                 return Ok(ExitCode::FAILURE);
             }
         };
-        report::print(&snapshot, &findings, worker, clock::wall_ms(), out)?;
+        report::print((&self.target, &snapshot), &findings, worker, clock::wall_ms(), out)?;
         Ok(ExitCode::from(match findings.first().map(|finding| finding.severity) {
             Some(Severity::Critical) => 3,
             Some(Severity::Warning) => 2,

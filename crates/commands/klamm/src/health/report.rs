@@ -8,6 +8,7 @@ use inspection::quorum::{Quorum, QuorumState};
 use inspection::{LogDir, Snapshot, TierUsage};
 use protocol::Collect;
 use serde_json::{Value, json};
+use target::Target;
 use terminal::Style;
 use terminal::json_line::{Object, array};
 use terminal::measures::{bytes, count_of};
@@ -29,20 +30,21 @@ struct Load {
 
 /// Prints the report. `findings` must be sorted by severity.
 pub(super) fn print(
-    snapshot: &Snapshot,
+    (target, snapshot): (&Target, &Snapshot),
     findings: &[Finding],
     worker: Option<&Worker>,
     now_ms: i64,
     out: &mut dyn Output,
 ) -> io::Result<()> {
     if let Some(objects) = out.objects() {
-        let mut report = object(snapshot, findings, now_ms);
+        let mut report = object(snapshot, findings, now_ms).with("target", target.name());
         if let Some(usage) = snapshot.tier_usage() {
             report = report.with("tieredStorage", serde_json::json!(usage));
         }
         return objects.print(report.with("connectWorker", worker.map(Worker::json)));
     }
     writeln!(out, "Cluster {}: {}", snapshot.topology.cluster_id, status(findings))?;
+    writeln!(out, "Checked {}.", target.name())?;
     let shows_colors = out.is_terminal() && terminal::shows_colors(&io::stdout());
     for (severity, cause, consequences) in incidents(findings) {
         let (label, style) = (severity.name(), style_of(severity));

@@ -9,9 +9,9 @@ use anyhow::{Context, Result, anyhow, ensure};
 use inspection::{Collected, collected};
 use rest::{Method, RestClient, RestRequest};
 use serde_json::{Value, json};
+use target::Target;
 use target::profiles::Service;
 use target::services::{self, Given};
-use target::{Target, local};
 use terminal::words::quote;
 
 /// A worker that uses the checked cluster.
@@ -33,7 +33,7 @@ impl Worker {
     /// Queries the worker of the profile, or else the cluster's worker on this machine.
     pub(super) async fn query(target: &Target, timeout: Duration) -> Option<Self> {
         let local = || {
-            let url = local::broker(target.servers())?.worker_url?;
+            let url = target.local_broker()?.worker_url?;
             Some(services::at(Service::Connect, &url, &Given::default()))
         };
         let endpoint = target.endpoint(Service::Connect).or_else(local)?;

@@ -24,7 +24,7 @@ const DEFAULT: OptionSpec =
 pub const DELETE: Control = Control {
     about: "Deletes one version of SUBJECT, or all its versions. The deletion is soft, so existing \
             records stay readable.",
-    options: options![PERMANENT],
+    options: options![PERMANENT, target::YES],
     operand: "SUBJECT [VERSION]",
 };
 
@@ -44,6 +44,7 @@ pub fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let version = session.operands.get(1).map(|version| session.version(subject, version));
         let suffix = version.transpose()?.map(|it| format!("/versions/{}", it["version"]));
         let path = subject_path(subject, &suffix.unwrap_or_default());
+        session.confirm(&format!("delete schemas of {subject}"))?;
         let mut deleted = session.send(Method::DELETE, &path, &Value::Null);
         // A permanent deletion requires a soft deletion, which may have happened long ago.
         if is_permanent {
@@ -82,11 +83,13 @@ pub fn compatibility(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         match session.operands.get(usize::from(!is_default)).map(|level| level.to_uppercase()) {
             None => {}
             Some(level) if level == "INHERIT" && !is_default => {
+                session.announce()?;
                 optional(session.send(Method::DELETE, &path, &Value::Null))?;
             }
             Some(level) => {
                 let level = Level::from_name(&level)
                     .with_context(|| format!("{level} is not a level; --help lists the levels"))?;
+                session.announce()?;
                 session.send(Method::PUT, &path, &json!({"compatibility": level.name()}))?;
             }
         }

@@ -59,6 +59,7 @@ pub fn register(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     session::run(&REGISTER, call, out, |session, out| {
         let (subject, schema) = (session.operand(0, "SUBJECT")?, read_schema(session)?);
         let query = format!("?normalize={}", session.values.has(NORMALIZE.long));
+        session.announce()?;
         match session.send(
             Method::POST,
             &subject_path(subject, &format!("/versions{query}")),

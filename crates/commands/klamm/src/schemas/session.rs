@@ -19,7 +19,8 @@ use crate::short::suggestion;
 pub(super) const URL: OptionSpec = OptionSpec::optional(
     "url",
     "URL",
-    "The registry. Default: $KLAMM_SCHEMA_REGISTRY_URL, or else http://127.0.0.1:8081.",
+    "The registry. Default: that of the profile, $KLAMM_SCHEMA_REGISTRY_URL, that of the cluster on \
+     this machine, or else http://127.0.0.1:8081.",
 );
 pub(super) const USER: OptionSpec = OptionSpec::optional(
     "user",
@@ -34,7 +35,7 @@ macro_rules! options {
         use target::https::{CA_FILE, TLS_CONFIG};
         use $crate::schemas::session::{URL, USER};
         use terminal::arguments::OptionSpec;
-        &[$($own,)* OptionSpec::PROFILE, URL, USER, CA_FILE, TLS_CONFIG, OptionSpec::HELP]
+        &[$($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG, OptionSpec::HELP]
     }};
 }
 pub(super) use options;
@@ -44,6 +45,7 @@ pub(super) struct Session {
     pub(super) operands: Vec<String>,
     url: String,
     client: RestClient,
+    target: Target,
     runtime: tokio::runtime::Runtime,
 }
 
@@ -67,14 +69,14 @@ pub(super) fn run(
     };
     let (url, user) = (values.last(URL.long), values.last(USER.long));
     let given = Given { url, user, tls: target::https::tls_settings(&values)? };
-    let target = Target::of_tool(&values, None, [])?;
-    let endpoint = services::required(&target, Service::Registry, &given, "127.0.0.1:8081")?;
+    let (target, endpoint) =
+        Target::choose_service(&values, Service::Registry, &given, "127.0.0.1:8081")?;
     let (client, url) = (services::client(&endpoint), endpoint.url);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
         .context("start runtime")?;
-    let session = Session { values, operands, url, client, runtime };
+    let session = Session { values, operands, url, client, target, runtime };
     command(&session, out).map_err(|error| {
         let subject =
             session.operands.first().filter(|_| has_status(&error, StatusCode::NOT_FOUND));
@@ -115,6 +117,16 @@ pub(super) fn elements(value: &Value) -> &[Value] {
 }
 
 impl Session {
+    /// Names the cluster before a change that can be undone.
+    pub(super) fn announce(&self) -> Result<()> {
+        self.target.check_cluster().map(|()| self.target.announce())
+    }
+
+    /// Names the cluster before a change that cannot be undone, and asks if it is only a default.
+    pub(super) fn confirm(&self, change: &str) -> Result<()> {
+        self.target.check_cluster().and_then(|()| self.target.confirm(change))
+    }
+
     pub(super) fn operand(&self, index: usize, name: &str) -> Result<&str> {
         self.operands.get(index).map(String::as_str).ok_or_else(|| anyhow!("{name} is missing"))
     }

@@ -42,7 +42,7 @@ pub const EXPORT: Control = Control {
 pub const IMPORT: Control = Control {
     about: "Registers the schemas of an export with their ids and versions, and applies its \
             settings. The FILE - is the standard input.",
-    options: options![],
+    options: options![target::YES],
     operand: "FILE",
 };
 
@@ -83,6 +83,7 @@ pub fn import(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let versions = in_order_of_references(of_kind("version").collect());
         let subjects = versions.iter().map(|version| text(&version["subject"])).collect_set();
         let replaced = of_kind("mode").map(|line| text(&line["subject"])).collect_set();
+        session.confirm(&format!("import {file}"))?;
         in_import_mode(session, &subjects, &replaced, || {
             for version in &versions {
                 let subject = text(&version["subject"]);

@@ -8,9 +8,8 @@
 
 pub mod consume;
 pub mod groups;
-mod last_records;
+mod moments;
 pub mod produce;
-mod record_formats;
 pub mod topics;
 
 use std::io;
@@ -22,14 +21,12 @@ use client::{Cluster, ErrorCode, Topic};
 use config::nearest;
 use inspection::failure::without_classes;
 use inspection::topic_owner::TopicOwner;
-use java::calendar;
-use net::clock;
 use process::runtime;
 use protocol::topic::TopicName;
+use record_text::Subjects;
 use target::Target;
-use terminal::arguments::{Control, Values};
+use terminal::arguments::{Control, OptionSpec, Values};
 use terminal::call::Call;
-use terminal::measures::parse_duration_ms;
 use terminal::output::Output;
 use terminal::words::printable;
 
@@ -41,6 +38,9 @@ macro_rules! short_options {
         &[$($own,)* PROFILE, BROKERS, CLIENT_FILE, terminal::arguments::OptionSpec::HELP]
     }};
 }
+
+const RAW: OptionSpec =
+    OptionSpec::flag("raw", "Do not use the schema registry: keys and values are plain bytes.");
 
 /// The arguments of a short command.
 pub struct Request {
@@ -113,10 +113,18 @@ fn refuse_platform_topic(name: &str, only: &str) -> Result<()> {
     }
 }
 
-/// Reads a point in time: a duration before now such as `2h`, a date, or a date with a time.
-fn moment_ms(text: &str) -> Option<i64> {
-    let ago = parse_duration_ms(text).map(|duration| clock::wall_ms().saturating_sub(duration));
-    let moment = ago.or_else(|| calendar::moment_ms(text));
-    // A negative timestamp has a special meaning in ListOffsets.
-    moment.or_else(|| calendar::moment_ms(&format!("{text}T00:00"))).map(|moment| moment.max(0))
+impl Request {
+    /// Returns the registry of the cluster, unless `--raw` is given.
+    fn subjects(&self) -> Result<Option<Subjects>> {
+        let settings = self.target.registry_settings().filter(|_| !self.values.has(RAW.long));
+        settings.map(Subjects::new).transpose().map_err(|error| anyhow!("{error}; --raw skips it"))
+    }
+
+    fn is_json(&self) -> Result<bool> {
+        match self.values.last("format") {
+            None | Some("text") => Ok(false),
+            Some("json") => Ok(true),
+            Some(other) => bail!("--format takes text or json, not `{other}`"),
+        }
+    }
 }

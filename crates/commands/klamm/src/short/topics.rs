@@ -116,6 +116,7 @@ pub fn create(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             configs: settings(&operands[1..])?,
         };
         let admin = target.admin().await?;
+        target.announce();
         let outcome = admin.create_topics(std::slice::from_ref(&topic)).await.remove(name);
         let is_new = match outcome.transpose() {
             Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
@@ -202,9 +203,15 @@ async fn change(
     let is_risky =
         |it: &&Difference<'_>| may_lose_records(it.key, it.before.as_deref(), it.after.as_deref());
     let risky = Vec::from_iter(differences.iter().filter(is_risky).map(|it| it.key)).join(" and ");
+    let mut lasting = Vec::new();
     if !risky.is_empty() {
         refuse_platform_topic(name, &format!("`klamm configs` changes its {risky}"))?;
-        target.confirm(&format!("change {risky} of {name}, which can delete records,"))?;
+        lasting.push(format!("change {risky} of {name}, which can delete records,"));
+    }
+    lasting.extend(total.map(|_| format!("add partitions to {name}, which cannot be undone,")));
+    match lasting.is_empty() {
+        true => target.announce(),
+        false => target.confirm(&lasting.join(" and "))?,
     }
     first_failure(admin.incremental_alter_configs(changes).await)?;
     differences.drain(..).try_for_each(|difference| difference.print(name, out))?;

@@ -177,8 +177,7 @@ impl Part {
     /// The URL at which the part listens, or will listen.
     pub(super) fn url(self, cluster: &ClusterDirectory) -> Result<Option<String>> {
         let process = self.process(cluster)?;
-        let published =
-            process.and_then(|it| it.url_in(&it.statement.serving.as_ref()?.cluster_id));
+        let published = process.and_then(|it| it.url_in(it.statement.serving.as_ref()?));
         Ok(published.or(self.configured_url(cluster)?))
     }
 

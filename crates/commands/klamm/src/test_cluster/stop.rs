@@ -69,7 +69,7 @@ fn warn_of_other_clients(nodes: &[RunningNode]) -> Result<()> {
     };
     for part in [Part::Registry, Part::Worker] {
         for process in running::find(part.process_name())? {
-            if let Some(url) = process.url_in(&serving.cluster_id) {
+            if let Some(url) = process.url_in(serving) {
                 terminal::warn(format_args!(
                     "the {} at {url} uses this cluster and keeps running; before you delete the \
                      cluster, run `klamm {} stop {}`",

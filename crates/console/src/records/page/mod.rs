@@ -76,7 +76,8 @@ impl Page {
             self.record_count += 1;
             let rank = scan.visit(entry.record.offset, entry.record.timestamp_ms);
             if self.filter.matches(entry) {
-                self.best.offer(rank, || Row::preview(entry, &self.filter.decoders, &self.columns));
+                self.best
+                    .offer(rank, || Row::preview(entry, self.filter.decoders(), &self.columns));
             }
         })?;
         self.bytes += walked.bytes as u64;

@@ -56,7 +56,7 @@ fn the_newest_records_are_merged_by_time_from_the_ends_of_the_logs() {
 
 #[test]
 fn a_backward_search_decodes_each_record_once_and_fetches_little_twice() {
-    let (logs, filter) = (large_logs(), Filter::parse(HITS, false).unwrap());
+    let (logs, filter) = (large_logs(), Filter::of_conditions(HITS));
     let mut page = Page::new(whole(&logs), Order::NewestFirst, filter, 50);
     let bytes = fill(&mut page, &logs, || Some(usize::MAX));
     assert_eq!((page.progress().records, page.progress().fraction), (30_000, 1.0));
@@ -90,7 +90,7 @@ proptest! {
         let (mut found, mut limits) = (vec![Vec::new(); logs.len()], limits.into_iter());
         let mut cursor = ranges::format(&whole(&logs));
         while let Some(text) = cursor {
-            let filter = Filter::parse(HITS, false).unwrap();
+            let filter = Filter::of_conditions(HITS);
             let mut page = Page::new(ranges::parse(&text).unwrap(), order, filter, limit);
             fill(&mut page, &logs, || limits.next().unwrap_or(Some(200)));
             prop_assert!(page.rows().len() <= limit);

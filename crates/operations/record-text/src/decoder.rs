@@ -9,12 +9,10 @@ use std::sync::Arc;
 
 use inspection::coordinator_log::{CoordinatorLog, CoordinatorRecord, unpack_members};
 use java::number::{double, float};
-use protocol::records::RecordView;
-use schema::{Part, Registry};
 use serde::Deserialize;
 
-use super::json_text::split_prefix;
-use super::schemas::SchemaDecoder;
+use crate::json_text::split_prefix;
+use crate::{Content, Field, RegistryError, Subjects};
 
 /// The times that a guess takes for those of a window: the years 2001 to 2099.
 const LIKELY_TIMES_MS: std::ops::Range<i64> = 1_000_000_000_000..4_102_444_800_000;
@@ -24,7 +22,7 @@ const LIKELY_SCHEMA_IDS: std::ops::Range<u32> = 1..1 << 24;
 /// The user's choice for keys or for values.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub(super) enum Decoder {
+pub enum Decoder {
     #[default]
     Auto,
     Text,
@@ -47,7 +45,7 @@ pub(super) enum Decoder {
 /// The decoders for the records of a topic, as query parameters.
 #[derive(Debug, Clone, Default, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub(crate) struct Decoders {
+pub struct Decoders {
     key_decoder: Decoder,
     value_decoder: Decoder,
     #[serde(skip)]
@@ -55,12 +53,15 @@ pub(crate) struct Decoders {
     #[serde(skip)]
     log: Option<CoordinatorLog>,
     #[serde(skip)]
-    schemas: Option<Arc<SchemaDecoder>>,
+    subjects: Option<Arc<Subjects>>,
+    /// Whether the dates and times of a schema are shown in ISO 8601, as in a line of JSON.
+    #[serde(skip)]
+    pub has_dates: bool,
 }
 
 /// The result of a decoder.
 #[derive(Debug)]
-pub(super) enum Reading<'a> {
+pub enum Reading<'a> {
     /// The bytes are shown as they are, in this notation if the user chose one.
     Raw(Option<&'static str>),
     /// The bytes are not in the format of this name.
@@ -69,29 +70,29 @@ pub(super) enum Reading<'a> {
 }
 
 #[derive(Debug)]
-pub(super) struct Decoded<'a> {
-    pub(super) label: String,
-    pub(super) text: String,
+pub struct Decoded<'a> {
+    pub label: String,
+    pub text: String,
     /// The bytes that only their schema can decode.
-    pub(super) payload: &'a [u8],
+    pub payload: &'a [u8],
 }
 
 impl Decoders {
-    pub(super) fn new(key_decoder: Decoder, value_decoder: Decoder) -> Self {
+    pub fn new(key_decoder: Decoder, value_decoder: Decoder) -> Self {
         Self { key_decoder, value_decoder, ..Self::default() }
     }
 
-    pub(crate) fn with_registry(self, registry: Option<&Registry>) -> Self {
-        Self { schemas: registry.map(|it| Arc::new(SchemaDecoder::new(it))), ..self }
+    pub fn with_subjects(self, subjects: Option<Arc<Subjects>>) -> Self {
+        Self { subjects, ..self }
     }
 
     /// The reason why some records with a schema were not decoded.
-    pub(super) fn failure(&self) -> Option<schema::Error> {
-        self.schemas.as_ref()?.failure()
+    pub fn failure(&self) -> Option<RegistryError> {
+        self.subjects.as_ref()?.failure()
     }
 
     /// Adds the topic, and its format if a coordinator writes it.
-    pub(crate) fn for_topic(self, topic: &str) -> Self {
+    pub fn for_topic(self, topic: &str) -> Self {
         let log = match topic {
             "__consumer_offsets" => Some(CoordinatorLog::Group),
             "__transaction_state" => Some(CoordinatorLog::Transaction),
@@ -101,9 +102,9 @@ impl Decoders {
         Self { topic: topic.to_owned(), log, ..self }
     }
 
-    pub(super) fn key<'a>(&self, record: &RecordView<'a>) -> Reading<'a> {
-        let Some(key) = record.key else { return Reading::Raw(None) };
-        if let Some(reading) = self.with_schema(record, Part::Key) {
+    pub fn key<'a>(&self, record: &'a impl Content) -> Reading<'a> {
+        let Some(key) = record.field(Field::Key) else { return Reading::Raw(None) };
+        if let Some(reading) = self.with_schema(record, Field::Key) {
             return reading;
         }
         match (self.key_decoder, self.log) {
@@ -113,37 +114,38 @@ impl Decoders {
         }
     }
 
-    pub(super) fn value<'a>(&self, record: &RecordView<'a>) -> Reading<'a> {
-        let Some(value) = record.value else { return Reading::Raw(None) };
-        if let Some(reading) = self.with_schema(record, Part::Value) {
+    pub fn value<'a>(&self, record: &'a impl Content) -> Reading<'a> {
+        let Some(value) = record.field(Field::Value) else { return Reading::Raw(None) };
+        if let Some(reading) = self.with_schema(record, Field::Value) {
             return reading;
         }
         match (self.value_decoder, self.log) {
             (Decoder::Auto, Some(log)) => {
-                coordinated(log, record.key.unwrap_or_default(), Some(value))
+                coordinated(log, record.field(Field::Key).unwrap_or_default(), Some(value))
             }
             (decoder, _) => decoder.read(value),
         }
     }
 
-    /// None unless the registry has the schema of this part.
-    fn with_schema(&self, record: &RecordView<'_>, part: Part) -> Option<Reading<'static>> {
-        let (schemas, bytes) = (self.schemas.as_ref()?, part.choose(record.key, record.value)?);
-        let header = part.id_in_view(record);
+    /// None unless the registry has the schema of this field.
+    fn with_schema(&self, record: &impl Content, field: Field) -> Option<Reading<'static>> {
+        let (subjects, bytes) = (self.subjects.as_ref()?, record.field(field)?);
         let is_likely = || split_schema(bytes).is_some_and(|it| LIKELY_SCHEMA_IDS.contains(&it.0));
-        let has_id = match part.choose(self.key_decoder, self.value_decoder) {
-            Decoder::Auto => self.log.is_none() && (header.is_some() || is_likely()),
+        let has_id = match field.choose(self.key_decoder, self.value_decoder) {
+            Decoder::Auto => {
+                self.log.is_none() && (record.schema_header(field).is_some() || is_likely())
+            }
             decoder => decoder == Decoder::Schema,
         };
-        let (label, text) =
-            has_id.then(|| schemas.decode((&self.topic, part), bytes, header))??;
+        let shown = || subjects.shown(&self.topic, record, field, self.has_dates);
+        let (label, text) = has_id.then(shown)??;
         Some(labeled(label, text))
     }
 }
 
 impl Reading<'_> {
     /// The decoded text, for searches and columns.
-    pub(super) fn text(&self) -> Option<&[u8]> {
+    pub fn text(&self) -> Option<&[u8]> {
         match self {
             Self::Decoded(decoded) if !decoded.text.is_empty() => Some(decoded.text.as_bytes()),
             _ => None,
@@ -152,7 +154,7 @@ impl Reading<'_> {
 }
 
 impl Decoder {
-    pub(super) fn read(self, bytes: &[u8]) -> Reading<'_> {
+    pub fn read(self, bytes: &[u8]) -> Reading<'_> {
         let (name, text) = match self {
             Self::Auto => return guess(bytes),
             Self::Text => return Reading::Raw(Some("Text")),
@@ -309,11 +311,10 @@ fn coordinated(log: CoordinatorLog, key: &[u8], value: Option<&[u8]>) -> Reading
 
 #[cfg(test)]
 mod tests {
+    use client::Record;
     use proptest::prelude::*;
-    use protocol::records::NewRecord;
 
     use super::*;
-    use crate::records::test_log::{record, with_entry};
 
     const START: [u8; 8] = 1_700_000_000_123_i64.to_be_bytes();
     const END: [u8; 8] = 1_700_000_001_123_i64.to_be_bytes();
@@ -330,9 +331,9 @@ mod tests {
 
     fn key_and_value(topic: &str, key: &[u8], value: &[u8]) -> [String; 2] {
         let decoders = Decoders::default().for_topic(topic);
-        with_entry(NewRecord { key: Some(key), value: Some(value), ..record(0, "") }, |entry| {
-            [decoders.key(&entry.record), decoders.value(&entry.record)].map(shown)
-        })
+        let record =
+            Record { key: Some(key.to_vec().into()), ..Record::new(topic, value.to_vec()) };
+        [decoders.key(&record), decoders.value(&record)].map(shown)
     }
 
     #[test]

@@ -1,6 +1,6 @@
 //! Search conditions on keys, values, headers and JSON fields.
 //!
-//! Invariant: a filter is data. It has a bounded size, and matching takes time linear in the size
+//! Invariant: a search is data. It has a bounded size, and matching takes time linear in the size
 //! of the record.
 
 mod decimal;
@@ -14,31 +14,27 @@ use std::cmp::Ordering;
 use serde::Deserialize;
 use thiserror::Error;
 
-use super::chunk::Entry;
-use super::decoder::{Decoder, Decoders};
-use super::json_text::unescaped;
+use crate::decoder::{Decoder, Decoders};
+use crate::json_text::{Unescaped, unescaped};
+use crate::{Content, Field, RegistryError};
 use decimal::Decimal;
 use pattern::Pattern;
 
-pub(super) use json_path::JsonPath;
+pub use json_path::JsonPath;
 
 const CONDITION_COUNT_MAX: usize = 8;
 const OPERAND_BYTES_MAX: usize = 1024;
 
 /// Conditions that must all hold.
 #[derive(Debug, Default)]
-pub(crate) struct Filter {
+pub struct Conditions {
     conditions: Vec<Condition>,
-    /// Excludes markers, and the records of aborted and open transactions.
-    pub(super) is_committed_only: bool,
-    pub(super) since_ms: Option<i64>,
-    pub(super) until_ms: Option<i64>,
     /// A condition tests both the bytes and their decoded text.
-    pub(super) decoders: Decoders,
+    pub decoders: Decoders,
 }
 
 #[derive(Debug, Error)]
-pub(crate) enum FilterError {
+pub enum SearchError {
     #[error("read search conditions: {0}")]
     Malformed(#[from] serde_json::Error),
     #[error("a search has at most {CONDITION_COUNT_MAX} conditions")]
@@ -122,42 +118,36 @@ enum Subject<'a> {
     JsonNumber(&'a [u8]),
 }
 
-impl Filter {
+impl Conditions {
     /// Compiles a JSON array of conditions.
-    pub(crate) fn parse(json: &str, is_committed_only: bool) -> Result<Self, FilterError> {
+    pub fn parse(json: &str, decoders: Decoders) -> Result<Self, SearchError> {
         let stated: Vec<Stated> = serde_json::from_str(json)?;
         if stated.len() > CONDITION_COUNT_MAX {
-            return Err(FilterError::TooMany);
+            return Err(SearchError::TooMany);
         }
         let conditions = stated.into_iter().map(Condition::compile).collect::<Result<_, _>>()?;
-        Ok(Self { conditions, is_committed_only, ..Self::default() })
+        Ok(Self { conditions, decoders })
     }
 
-    pub(super) const fn has_conditions(&self) -> bool {
-        !self.conditions.is_empty()
+    pub const fn is_empty(&self) -> bool {
+        self.conditions.is_empty()
     }
 
-    /// Fails if a condition was tested without the schema of a record.
-    pub(super) fn check_schemas(&self) -> schema::Result<()> {
-        self.decoders.failure().filter(|_| self.has_conditions()).map_or(Ok(()), Err)
+    /// Fails if a condition was tested without the schema of a record. The search may then have
+    /// missed that record.
+    pub fn check_schemas(&self) -> Result<(), RegistryError> {
+        self.decoders.failure().filter(|_| !self.is_empty()).map_or(Ok(()), Err)
     }
 
-    /// The key and value of a marker are not user data, so a marker fails every condition.
-    pub(super) fn matches(&self, entry: &Entry<'_>) -> bool {
-        (!self.is_committed_only || entry.state.is_committed())
-            && self.since_ms.is_none_or(|since_ms| entry.record.timestamp_ms >= since_ms)
-            && self.until_ms.is_none_or(|until_ms| entry.record.timestamp_ms < until_ms)
-            && self
-                .conditions
-                .iter()
-                .all(|it| !entry.state.is_control() && it.holds(entry, &self.decoders))
+    pub fn hold_for(&self, record: &impl Content) -> bool {
+        self.conditions.iter().all(|condition| condition.holds(record, &self.decoders))
     }
 }
 
 impl Condition {
-    fn compile(Stated { part, name, operator, operand }: Stated) -> Result<Self, FilterError> {
+    fn compile(Stated { part, name, operator, operand }: Stated) -> Result<Self, SearchError> {
         if name.len().max(operand.len()) > OPERAND_BYTES_MAX {
-            return Err(FilterError::TooLong);
+            return Err(SearchError::TooLong);
         }
         let path = || JsonPath::compile(&name);
         let part = match part {
@@ -184,20 +174,22 @@ impl Condition {
         Ok(Self { part, test, is_negated })
     }
 
-    fn holds(&self, Entry { record, .. }: &Entry<'_>, decoders: &Decoders) -> bool {
+    fn holds(&self, record: &impl Content, decoders: &Decoders) -> bool {
         let test = |subject: Subject<'_>| self.test.accepts(subject);
         let passes = |bytes: Option<&[u8]>| bytes.map(Subject::Text).is_some_and(test);
         let in_header = |value: Option<&[u8]>| {
             passes(value) || value.is_some_and(|it| passes(Decoder::Auto.read(it).text()))
         };
-        let in_headers = || record.headers().any(|it| passes(Some(it.key)) || in_header(it.value));
+        let in_headers =
+            || record.each_header().any(|it| passes(Some(it.key)) || in_header(it.value));
         let selects =
             |path: &JsonPath, bytes: Option<&[u8]>| bytes.is_some_and(|it| path.any(it, &test));
         let in_key = |path: &JsonPath| {
-            selects(path, record.key) || selects(path, decoders.key(record).text())
+            selects(path, record.field(Field::Key)) || selects(path, decoders.key(record).text())
         };
         let in_value = |path: &JsonPath| {
-            selects(path, record.value) || selects(path, decoders.value(record).text())
+            selects(path, record.field(Field::Value))
+                || selects(path, decoders.value(record).text())
         };
         let is_found = match &self.part {
             Part::Any => in_key(&JsonPath::WHOLE) || in_value(&JsonPath::WHOLE) || in_headers(),
@@ -205,7 +197,7 @@ impl Condition {
             Part::Value(path) => in_value(path),
             Part::Headers => in_headers(),
             Part::Header(name) => {
-                record.headers().any(|it| it.key == name.as_bytes() && in_header(it.value))
+                record.each_header().any(|it| it.key == name.as_bytes() && in_header(it.value))
             }
         };
         is_found != self.is_negated
@@ -223,8 +215,12 @@ impl Test {
             (Self::Pattern(pattern), _) => {
                 pattern.is_match(bytes) || unescaped(bytes).is_some_and(|it| pattern.is_match(&it))
             }
-            // The key 007 is not the key 7.
-            (Self::Equals(operand), Subject::Text(_)) => bytes == operand.as_bytes(),
+            // The key 007 is not the key 7. A key with a schema is decoded to a string in quotes.
+            (Self::Equals(operand), Subject::Text(_)) => {
+                let unquoted = || serde_json::from_slice::<Unescaped<'_>>(bytes).ok();
+                bytes == operand.as_bytes()
+                    || bytes.starts_with(b"\"") && unquoted().is_some_and(|text| text.0 == *operand)
+            }
             (Self::Equals(operand), _) => compare(operand).is_some_and(Ordering::is_eq),
             (Self::Orders(is_wanted, operand), _) => compare(operand).is_some_and(is_wanted),
             (Self::Exists, _) => true,

@@ -1,54 +1,33 @@
 //! `klamm groups list`, `describe`, `seek` and `delete`, for groups of every type.
 
-use std::collections::BTreeSet;
+pub mod listing;
+mod position;
+pub mod seek;
+
 use std::process::ExitCode;
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, ensure};
+use client::Admin;
 use client::admin::{ConsumerGroupDescription, GroupListing, GroupType, Outcomes};
-use client::{Admin, TopicPartition};
-use commands_kafka::{consumer_groups, groups, share_groups, streams_groups};
+use commands_kafka::{consumer_groups, share_groups, streams_groups};
 use inspection::failure::first_failure;
-use inspection::groups::{ClusterGroups, positions};
-use inspection::offset_reset::{Adjustment, ResetTarget};
-use inspection::topic_owner::is_of_application;
-use protocol::Collect;
+use inspection::groups::ClusterGroups;
 use target::YES;
-use terminal::arguments::{Control, OptionSpec};
+use terminal::arguments::Control;
 use terminal::call::Call;
 use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::{Layout, Output, Table};
 use terminal::words::printable;
 
-use super::{Request, existing_topic, moment_ms, run, suggestion};
+use super::{Request, run, suggestion};
 use crate::short_options;
 
-const TO: OptionSpec = OptionSpec::required(
-    "to",
-    "POSITION",
-    "start, end, an offset, a time before now such as 2h, or a time such as 2027-01-31T08:00Z.",
-);
-const DRY_RUN: OptionSpec =
-    OptionSpec::flag("dry-run", "Show the new offsets, and change nothing.");
-
-pub const LIST: Control = Control {
-    about: "Lists the consumer groups, share groups (queues) and streams groups.",
-    options: short_options![],
-    operand: "",
-};
-
 pub const DESCRIBE: Control = Control {
-    about: "Shows the state of a group of any type, and its lag in each partition.",
+    about: "Shows the state of a group of any type, and its lag in each partition. A consumer that \
+            is stuck fails at the record with the CURRENT-OFFSET, or soon after it.",
     options: short_options![],
     operand: "GROUP",
-};
-
-pub const SEEK: Control = Control {
-    about: "Rewinds or advances a group whose members have stopped. Without a TOPIC, it moves the \
-            group in all topics that the group has read. Example: klamm groups seek billing \
-            --to 2h",
-    options: short_options![TO, DRY_RUN, YES],
-    operand: "GROUP [TOPIC]...",
 };
 
 pub const DELETE: Control = Control {
@@ -56,14 +35,6 @@ pub const DELETE: Control = Control {
     options: short_options![YES],
     operand: "GROUP",
 };
-
-pub fn list(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    run(&LIST, call, out, async |request, out| {
-        let listed = request.target.admin().await?.list_groups(&[], &[]).await?;
-        out.table(&groups::table_with_states(&listed))?;
-        Ok(ExitCode::SUCCESS)
-    })
-}
 
 pub fn describe(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     run(&DESCRIBE, call, out, async |request, out| {
@@ -93,39 +64,6 @@ pub fn describe(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     })
 }
 
-pub fn seek(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
-    run(&SEEK, call, out, async |Request { values, operands, target }, out| {
-        let to = values.last(TO.long).context("say where to with --to, such as --to start")?;
-        let (position, id) = (position(to)?, &operands[0]);
-        let admin = target.admin().await?;
-        let listing = find(&admin, id).await?;
-        let is_dry_run = values.has(DRY_RUN.long);
-        if !is_dry_run {
-            require_stopped(&admin, &listing).await?;
-        }
-        let partitions = partitions(&admin, &listing, &operands[1..]).await?;
-        ensure!(!partitions.is_empty(), "{id} has not read any topic; name one after the group");
-        let groups = ClusterGroups::new(admin.clone(), terminal::warn);
-        let (offsets, adjustments) = position.resolve(&groups, id, &partitions).await?;
-        for adjustment in adjustments {
-            if let Adjustment::OutOfRange { partition, offset, nearest } = adjustment {
-                terminal::warn(format_args!("{partition} has no offset {offset}; using {nearest}"));
-            }
-        }
-        if !is_dry_run {
-            target.confirm(&format!("move the group {id} to {to}"))?;
-            match listing.group_type {
-                Some(GroupType::Share) => {
-                    first_failure(admin.alter_share_group_offsets(id, &offsets).await)?;
-                }
-                _ => groups.commit(id, &offsets).await?,
-            }
-        }
-        out.table(&consumer_groups::plan_table(&[(id.clone(), offsets)].into()))?;
-        Ok(ExitCode::SUCCESS)
-    })
-}
-
 pub fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     run(&DELETE, call, out, async |Request { operands, target, .. }, out| {
         let (admin, id) = (target.admin().await?, &operands[0]);
@@ -135,19 +73,6 @@ pub fn delete(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
         let row = Object::new().with("group", id.as_str()).with("isDeleted", true);
         out.rows([row], || format!("Deleted group {id}.\n"))?;
         Ok(ExitCode::SUCCESS)
-    })
-}
-
-fn position(text: &str) -> Result<ResetTarget> {
-    Ok(match (text, text.parse::<u64>()) {
-        ("start", _) => ResetTarget::Earliest,
-        ("end", _) => ResetTarget::Latest,
-        // A leading `+` suggests a relative offset, which this option does not support.
-        (_, Ok(offset)) if !text.starts_with('+') => ResetTarget::Offset(offset.try_into()?),
-        _ => match moment_ms(text) {
-            Some(moment) => ResetTarget::Timestamp(moment),
-            None => bail!("--to takes {} It does not take `{text}`", TO.help),
-        },
     })
 }
 
@@ -174,28 +99,6 @@ async fn require_stopped(admin: &Admin, listing: &GroupListing) -> Result<()> {
     let (id, members) = (&listing.group_id, count_of(count, "active member"));
     ensure!(count == 0, "the group {id} has {members}; stop its applications first");
     Ok(())
-}
-
-/// Returns the partitions of `topics`, or else of the topics in which the group has offsets.
-async fn partitions(
-    admin: &Admin,
-    listing: &GroupListing,
-    topics: &[String],
-) -> Result<BTreeSet<TopicPartition>> {
-    let id = &listing.group_id;
-    let mut names = topics.iter().cloned().collect_set();
-    if names.is_empty() {
-        let read = positions(admin, id, listing.group_type == Some(GroupType::Share)).await?;
-        // A Streams application writes its internal topics again from its input. Rewinding those
-        // topics too would process each record twice.
-        names.extend(read.into_keys().map(|it| it.topic).filter(|it| !is_of_application(id, it)));
-    }
-    let mut partitions = BTreeSet::new();
-    for name in names {
-        let topic = existing_topic(admin.cluster(), &name).await?;
-        partitions.extend(topic.partitions.iter().map(|it| TopicPartition::new(&name, it.index)));
-    }
-    Ok(partitions)
 }
 
 /// The line above the table, with the sum of the table's lags.

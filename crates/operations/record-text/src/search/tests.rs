@@ -4,22 +4,35 @@ use protocol::records::{Header, NewRecord};
 use serde_json::json;
 
 use super::*;
-use crate::records::test_log::{record, with_entry};
+
+impl Content for NewRecord<'_> {
+    fn field(&self, field: Field) -> Option<&[u8]> {
+        field.choose(self.key, self.value)
+    }
+
+    fn each_header(&self) -> impl Iterator<Item = Header<'_>> {
+        self.headers.iter().map(|&Header { key, value }| Header { key, value })
+    }
+}
+
+fn record(value: &str) -> NewRecord<'_> {
+    NewRecord { timestamp_ms: 0, key: None, value: Some(value.as_bytes()), headers: &[] }
+}
 
 /// Compiles `part[:name] operator [operand]`.
-fn filter(condition: &str) -> Result<Filter, FilterError> {
+fn filter(condition: &str) -> Result<Conditions, SearchError> {
     let mut words = condition.splitn(3, ' ');
     let [part, operator, operand] = [(); 3].map(|()| words.next().unwrap_or_default());
     let (part, name) = part.split_once(':').unwrap_or((part, ""));
     let stated = json!([{"part": part, "name": name, "operator": operator, "operand": operand}]);
-    Filter::parse(&stated.to_string(), false)
+    Conditions::parse(&stated.to_string(), Decoders::default())
 }
 
 fn check(record: NewRecord<'_>, holding: &[&str], failing: &[&str]) {
     for (conditions, expected) in [(holding, true), (failing, false)] {
         for condition in conditions {
             let filter = filter(condition).unwrap();
-            assert_eq!(with_entry(record, |entry| filter.matches(entry)), expected, "{condition}");
+            assert_eq!(filter.hold_for(&record), expected, "{condition}");
         }
     }
 }
@@ -28,7 +41,7 @@ fn check(record: NewRecord<'_>, holding: &[&str], failing: &[&str]) {
 fn text_is_found_in_keys_values_and_headers() {
     let headers = &[Header { key: b"trace", value: Some(b"\xffabc") }];
     check(
-        NewRecord { key: Some(b"007"), headers, ..record(0, "Ärger (a+b)") },
+        NewRecord { key: Some(b"007"), headers, ..record("Ärger (a+b)") },
         &["any contains äRGER (a+", "any contains trace", "header:trace matches c$", "key lt 10"],
         &["key contains abc", "value matches ^är", "header:other contains abc", "key eq 7"],
     );
@@ -37,7 +50,7 @@ fn text_is_found_in_keys_values_and_headers() {
 #[test]
 fn null_differs_from_empty() {
     let holding = ["key null", "value notNull", "value eq", "key ne", "key notContains a"];
-    check(record(0, ""), &holding, &["key eq", "value null", "header notNull"]);
+    check(record(""), &holding, &["key eq", "value null", "header notNull"]);
 }
 
 #[test]
@@ -56,14 +69,14 @@ fn json_fields_are_compared_without_rounding() {
         "value:huge gt 1",
     ];
     let failing = ["value:id eq 9007199254740992", "value:items[1].price gt 3", "value:name gt 3"];
-    check(record(0, value), &holding, &failing);
+    check(record(value), &holding, &failing);
 }
 
 #[test]
 fn deep_nesting_and_backtracking_patterns_are_harmless() {
     let deep = format!(r#"{{"a":{}{},"b":1}}"#, "[".repeat(10_000), "]".repeat(10_000));
-    check(record(0, &deep), &["value:b eq 1", "value:a[0][0] notNull"], &["value:a.b notNull"]);
-    check(record(0, &("a".repeat(100_000) + "!")), &[], &["value matches ^(a+)+$", "value:a eq"]);
+    check(record(&deep), &["value:b eq 1", "value:a[0][0] notNull"], &["value:a.b notNull"]);
+    check(record(&("a".repeat(100_000) + "!")), &[], &["value matches ^(a+)+$", "value:a eq"]);
 }
 
 #[test]
@@ -81,7 +94,7 @@ fn scripts_and_unbounded_conditions_are_rejected() {
         assert!(filter(condition).is_err(), "{condition}");
     }
     let many = json!(vec![json!({"part": "key", "operator": "null"}); 9]).to_string();
-    assert!(matches!(Filter::parse(&many, false), Err(FilterError::TooMany)));
+    assert!(matches!(Conditions::parse(&many, Decoders::default()), Err(SearchError::TooMany)));
 }
 
 #[test]
@@ -93,8 +106,8 @@ fn text_is_found_however_json_escapes_it() {
         r"any contains K\u00F6",
         "value matches ö.*中",
     ];
-    check(record(0, value), &holding, &["value notContains köln", "any contains AB"]);
-    check(record(0, r"C:\u0041B"), &[], &["any contains AB"]);
+    check(record(value), &holding, &["value notContains köln", "any contains AB"]);
+    check(record(r"C:\u0041B"), &[], &["any contains AB"]);
 }
 
 #[test]
@@ -104,7 +117,7 @@ fn fields_are_found_after_a_schema_id_or_a_byte_order_mark_and_next_to_nan() {
         b"\xef\xbb\xbf{\"a\":\"a NaN\"}",
         br#"{"b":NaN,"a":"a NaN","c":[-Infinity]}"#,
     ] {
-        let record = NewRecord { value: Some(value), ..record(0, "") };
+        let record = NewRecord { value: Some(value), ..record("") };
         check(record, &["value:a eq a NaN"], &["value:a null", "value:b gt 0"]);
     }
 }
@@ -114,8 +127,13 @@ fn conditions_also_test_decoded_text() {
     let (count, offset) = (65_i64.to_be_bytes(), 7_i64.to_be_bytes());
     let headers = &[Header { key: b"offset", value: Some(&offset) }];
     check(
-        NewRecord { value: Some(&count), headers, ..record(0, "") },
+        NewRecord { value: Some(&count), headers, ..record("") },
         &["value eq 65", "value gt 9", "any contains 65", "header:offset eq 7", "value contains A"],
         &["value ne 65", "value lt 9", "any contains Long"],
     );
+}
+
+#[test]
+fn a_string_equals_its_text_without_the_quotes() {
+    check(record(r#""A-17""#), &["value eq A-17", r#"value eq "A-17""#], &["value eq A-1"]);
 }

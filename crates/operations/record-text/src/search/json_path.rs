@@ -10,15 +10,15 @@ use serde::Deserializer;
 use serde::de::{IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::value::RawValue;
 
-use super::{FilterError, Subject};
-use crate::records::json_text::{self, Unescaped};
+use super::{SearchError, Subject};
+use crate::json_text::{self, Unescaped};
 
 const STEP_COUNT_MAX: usize = 16;
 const SEPARATOR: &[u8] = b", ";
 
 /// The empty path selects all bytes, JSON or not.
 #[derive(Debug)]
-pub(crate) struct JsonPath(Vec<Step>);
+pub struct JsonPath(Vec<Step>);
 
 #[derive(Debug)]
 enum Step {
@@ -40,8 +40,8 @@ struct Descent<'a> {
 impl JsonPath {
     pub(super) const WHOLE: Self = Self(Vec::new());
 
-    pub(crate) fn compile(text: &str) -> Result<Self, FilterError> {
-        Self::parse(text).ok_or_else(|| FilterError::Path(text.to_owned()))
+    pub fn compile(text: &str) -> Result<Self, SearchError> {
+        Self::parse(text).ok_or_else(|| SearchError::Path(text.to_owned()))
     }
 
     fn parse(text: &str) -> Option<Self> {
@@ -72,7 +72,7 @@ impl JsonPath {
     }
 
     /// The selected fields that are not null, separated by commas.
-    pub(crate) fn select(&self, document: &[u8]) -> Option<Vec<u8>> {
+    pub fn select(&self, document: &[u8]) -> Option<Vec<u8>> {
         let [step, rest @ ..] = &self.0[..] else { return Some(document.to_vec()) };
         let joined = json_text::read(document, |json| {
             let joined = RefCell::new(Vec::<u8>::new());

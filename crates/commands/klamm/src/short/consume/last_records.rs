@@ -10,10 +10,10 @@ use std::collections::{BTreeMap, BinaryHeap, VecDeque};
 use anyhow::Result;
 use client::ConsumerRecord;
 use client::consumer::SeekTo;
-use commands_kafka::console_consumer::Records;
 use protocol::Collect;
 
-use super::consume::{Offsets, next_batch};
+use super::bounded::{BoundedReader, Offsets};
+use super::selection::Selection;
 
 /// Each step back is this many times as long as the step before it.
 const GROWTH: i64 = 8;
@@ -21,13 +21,15 @@ const GROWTH: i64 = 8;
 /// The last records of each partition, by the partition's index.
 type Tails = BTreeMap<i32, VecDeque<ConsumerRecord>>;
 
-/// Returns the `count` newest records before `ends`, whose partitions must be assigned already.
+/// Returns the `count` newest selected records before `ends`, whose partitions must be assigned.
 pub(super) async fn read(
-    records: &mut Records,
+    reader: &mut BoundedReader<'_>,
+    selection: &Selection,
     ends: &Offsets,
     count: usize,
 ) -> Result<Vec<ConsumerRecord>> {
-    let starts = records.consumer().beginning_offsets(&ends.keys().cloned().collect_set()).await?;
+    let starts =
+        reader.records.consumer().beginning_offsets(&ends.keys().cloned().collect_set()).await?;
     let (mut tails, mut ends) = (Tails::new(), ends.clone());
     let mut step = i64::try_from(count).unwrap_or(i64::MAX);
     loop {
@@ -43,11 +45,12 @@ pub(super) async fn read(
             return Ok(newest(tails, count));
         }
         for (partition, start) in &step_starts {
-            records.consumer().seek(partition, SeekTo::Offset(*start))?;
+            reader.records.consumer().seek(partition, SeekTo::Offset(*start))?;
         }
-        records.consumer().resume(ends.keys())?;
+        reader.records.consumer().resume(ends.keys())?;
         let mut found = Tails::new();
-        while let Some(batch) = next_batch(records, Some(&ends)).await? {
+        while let Some(mut batch) = reader.next(&ends).await? {
+            selection.retain(&mut batch)?;
             for record in batch {
                 let (index, tail) = (record.partition, found.entry(record.partition).or_default());
                 tail.push_back(detached(record));

@@ -12,10 +12,10 @@ use serde::de::IgnoredAny;
 
 /// A JSON string, borrowed unless it has escapes.
 #[derive(Deserialize)]
-pub(super) struct Unescaped<'a>(#[serde(borrow)] pub(super) Cow<'a, str>);
+pub(crate) struct Unescaped<'a>(#[serde(borrow)] pub(crate) Cow<'a, str>);
 
 /// The schema id, if the bytes are JSON in the wire format of a schema registry, and the rest.
-pub(super) fn split_prefix(bytes: &[u8]) -> (Option<u32>, &[u8]) {
+pub fn split_prefix(bytes: &[u8]) -> (Option<u32>, &[u8]) {
     match bytes.split_first_chunk::<5>() {
         Some(([0x00, id @ ..], json @ [b'{' | b'[', .., b'}' | b']'])) => {
             (Some(u32::from_be_bytes(*id)), json)
@@ -25,26 +25,26 @@ pub(super) fn split_prefix(bytes: &[u8]) -> (Option<u32>, &[u8]) {
 }
 
 /// Whether the bytes hold an object or an array.
-pub(super) fn is_json(bytes: &[u8]) -> bool {
+pub fn is_json(bytes: &[u8]) -> bool {
     read(bytes, |json| serde_json::from_str::<IgnoredAny>(json).ok()).is_some()
 }
 
 /// Whether the bytes are JSON of any kind, with a `\u` escape near their start.
-pub(super) fn has_unicode_escapes(bytes: &[u8], start_bytes: usize) -> bool {
+pub fn has_unicode_escapes(bytes: &[u8], start_bytes: usize) -> bool {
     bytes.windows(2).take(start_bytes).any(|pair| pair == b"\\u")
         && (is_json(bytes) || serde_json::from_slice::<IgnoredAny>(bytes).is_ok())
 }
 
 /// Applies `parse` to the object or array in the bytes, and again without its non-finite numbers
 /// if that fails.
-pub(super) fn read<T>(bytes: &[u8], parse: impl Fn(&str) -> Option<T>) -> Option<T> {
+pub(crate) fn read<T>(bytes: &[u8], parse: impl Fn(&str) -> Option<T>) -> Option<T> {
     let json @ [b'{' | b'[', ..] = split_prefix(bytes).1.trim_ascii_start() else { return None };
     let json = str::from_utf8(json).ok()?;
     parse(json).or_else(|| parse(&with_quoted_non_finite_numbers(json)?))
 }
 
 /// The JSON with the escapes of its strings decoded; none for other bytes, or without escapes.
-pub(super) fn unescaped(bytes: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn unescaped(bytes: &[u8]) -> Option<Vec<u8>> {
     let mut rest = split_prefix(bytes).1.trim_ascii_start();
     if !matches!(rest, [b'{' | b'[' | b'"', ..]) || !rest.contains(&b'\\') {
         return None;
