@@ -11,7 +11,7 @@ use std::thread;
 
 use anyhow::{Context, Result, ensure};
 use client::Admin;
-use cluster_file::{Connection, Definitions, Execution, Mode, RestApi};
+use cluster_file::{Connection, Definitions, Execution, Mode, RestApi, Variables};
 use commands_klamm::apply;
 use container::CLUSTER_FILE_VARIABLE;
 use daemon::OwnNode;
@@ -24,7 +24,8 @@ use super::retry;
 
 /// Reads the file before the node starts, so that a mistake in it ends the container.
 pub(super) fn read(path: &str) -> Result<Definitions> {
-    let file = apply::read(path).context(CLUSTER_FILE_VARIABLE)?;
+    let file =
+        apply::read(&[path.to_owned()], Variables::default()).context(CLUSTER_FILE_VARIABLE)?;
     for (service, is_used) in
         [(Service::Registry, file.has_schemas()), (Service::Connect, file.has_connectors())]
     {

@@ -40,7 +40,7 @@ pub const CONNECT: OptionSpec = OptionSpec::optional(
 );
 pub const YES: OptionSpec = OptionSpec::flag(
     "yes",
-    "Do not ask first if $KLAMM_PROFILE or the current profile selects the cluster.",
+    "Do not ask first, for example because a default profile selects the cluster.",
 );
 
 impl Target {

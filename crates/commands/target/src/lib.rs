@@ -87,6 +87,21 @@ impl Target {
         if must_prompt { terminal::ask_to_continue() } else { Ok(()) }
     }
 
+    /// Like [`Self::confirm`], but prompts in any cluster. It is for a loss that the user may not
+    /// expect from the command.
+    ///
+    /// # Errors
+    /// As [`Self::confirm`].
+    pub fn insist(&self, change: &str) -> Result<()> {
+        let name = self.name();
+        ensure!(
+            self.is_confirmed || terminal::is_interactive(),
+            "in {name}, this would {change}; pass --yes to confirm"
+        );
+        terminal::complain(&format!("About to {change}, in {name}."), &name, Style::Warning);
+        if self.is_confirmed { Ok(()) } else { terminal::ask_to_continue() }
+    }
+
     /// Describes the cluster for a message.
     pub fn name(&self) -> String {
         let Self { profile, .. } = self;

@@ -8,10 +8,15 @@ use client::admin::{AclBinding, ClientQuotaEntity, ResourceType, ScramMechanism}
 use schema_formats::{Format, Level};
 use security::Secret;
 
-/// The version of the file format.
-pub(crate) const VERSION: &str = "1";
+use crate::ownership::{Owners, Section};
+use crate::settings::DEFAULTS;
+
+/// The latest version of the file format.
+pub(crate) const VERSION: &str = "2";
 /// The name of the default user, client id or address in a quota.
 pub(crate) const DEFAULT_ENTITY: &str = "<default>";
+/// The name of the registry's default level in a plan.
+pub(crate) const REGISTRY: &str = "registry";
 pub(crate) const DEFAULT_ITERATIONS: i32 = 4096;
 
 /// The keys of a quota's entity in the file, and their types in Kafka's protocol.
@@ -49,6 +54,19 @@ pub struct Definitions {
     pub(crate) schema_compatibility: Option<Level>,
     pub(crate) schemas: Option<BTreeMap<String, Subject>>,
     pub(crate) connectors: Option<BTreeMap<String, Connector>>,
+    /// The objects of the sections that have only settings.
+    pub(crate) settings: BTreeMap<Section, BTreeMap<String, Configured>>,
+    pub(crate) owners: Owners,
+}
+
+/// A value that is none returns its key to the cluster's default.
+pub(crate) type Settings = BTreeMap<String, Option<String>>;
+
+/// A group, a metrics subscription, or the cluster-wide defaults.
+#[derive(Debug, Clone, Default)]
+pub(crate) struct Configured {
+    pub(crate) line: usize,
+    pub(crate) config: Settings,
 }
 
 #[derive(Debug, Clone, Default)]
@@ -57,15 +75,15 @@ pub(crate) struct Topic {
     pub(crate) line: usize,
     pub(crate) partitions: Option<i32>,
     pub(crate) replicas: Option<i16>,
-    /// A value that is none returns its key to the cluster's default.
-    pub(crate) config: BTreeMap<String, Option<String>>,
+    pub(crate) config: Settings,
 }
 
 #[derive(Debug, Clone)]
 pub(crate) struct User {
     pub(crate) line: usize,
     pub(crate) mechanisms: BTreeSet<ScramMechanism>,
-    pub(crate) iterations: i32,
+    /// None keeps the iterations of an existing user.
+    pub(crate) iterations: Option<i32>,
     pub(crate) password: SecretSource,
 }
 
@@ -117,16 +135,65 @@ pub(crate) enum Setting {
     Null,
 }
 
-/// The place of a secret, which is read only if the cluster lacks that secret.
+/// The place of a secret. Only a change that needs the secret fails if it cannot be read.
 #[derive(Debug, Clone)]
 pub(crate) enum SecretSource {
     Variable(String),
     File(PathBuf),
+    /// The result of an earlier attempt to read the secret.
+    Read(Result<Secret, String>),
 }
 
 impl Definitions {
     pub fn topic_names(&self) -> impl Iterator<Item = &String> {
         self.topics.iter().flat_map(BTreeMap::keys)
+    }
+
+    /// Returns each file's name with the cluster that the file is for, if it names one.
+    pub fn clusters(&self) -> impl Iterator<Item = (&str, &str)> {
+        self.owners.files().iter().filter_map(|file| Some((&*file.name, file.cluster.as_deref()?)))
+    }
+
+    /// Reads the secrets of the connectors, so that a plan compares them with the worker's values.
+    pub fn load_connector_secrets(&mut self) {
+        for setting in
+            self.connectors.iter_mut().flatten().flat_map(|(_, it)| it.config.values_mut())
+        {
+            if let Setting::From(source) = setting {
+                source.load();
+            }
+        }
+    }
+
+    /// Reads the users' passwords. A broker does not return a password, so a plan sets each one
+    /// that has been read.
+    pub fn load_passwords(&mut self) {
+        self.users.iter_mut().flatten().for_each(|(_, user)| user.password.load());
+    }
+
+    /// Returns each object that has an owner: its section, its name in a plan, and the names by
+    /// which it falls into a prefix.
+    pub(crate) fn names(&self) -> impl Iterator<Item = (Section, String, Vec<&str>)> {
+        fn named<T>(
+            section: Section,
+            all: Option<&BTreeMap<String, T>>,
+        ) -> impl Iterator<Item = (Section, String, Vec<&str>)> {
+            all.into_iter().flat_map(BTreeMap::keys).map(move |name| {
+                let is_named = (section, name.as_str()) != (Section::Defaults, DEFAULTS);
+                (section, name.clone(), Vec::from_iter(is_named.then_some(name.as_str())))
+            })
+        }
+        let quotas = self.quotas.iter().flat_map(BTreeMap::keys);
+        let level = self
+            .schema_compatibility
+            .map(|_| (Section::SchemaCompatibility, REGISTRY.to_owned(), Vec::new()));
+        named(Section::Topics, self.topics.as_ref())
+            .chain(named(Section::Users, self.users.as_ref()))
+            .chain(named(Section::Schemas, self.schemas.as_ref()))
+            .chain(named(Section::Connectors, self.connectors.as_ref()))
+            .chain(self.settings.iter().flat_map(|(section, all)| named(*section, Some(all))))
+            .chain(quotas.map(|entity| (Section::Quotas, quota_name(entity), client_names(entity))))
+            .chain(level)
     }
 
     /// Whether the file has anything for a schema registry.
@@ -145,9 +212,14 @@ impl Definitions {
         let of_registry = Self {
             schema_compatibility: self.schema_compatibility.take(),
             schemas: self.schemas.take(),
+            owners: self.owners.clone(),
             ..Self::default()
         };
-        let of_worker = Self { connectors: self.connectors.take(), ..Self::default() };
+        let of_worker = Self {
+            connectors: self.connectors.take(),
+            owners: self.owners.clone(),
+            ..Self::default()
+        };
         [self, of_registry, of_worker]
     }
 }
@@ -164,8 +236,13 @@ impl Setting {
 }
 
 impl SecretSource {
+    fn load(&mut self) {
+        *self = Self::Read(self.read().map_err(|error| format!("{error:#}")));
+    }
+
     pub(crate) fn read(&self) -> Result<Secret> {
         let (text, place) = match self {
+            Self::Read(read) => return read.clone().map_err(anyhow::Error::msg),
             Self::Variable(name) => {
                 let value = std::env::var(name).ok();
                 (value.with_context(|| format!("the variable {name} is not set"))?, name.clone())
@@ -179,4 +256,16 @@ impl SecretSource {
         ensure!(!text.is_empty(), "{place} is empty");
         Ok(Secret::new(text))
     }
+}
+
+pub(crate) fn quota_name(entity: &ClientQuotaEntity) -> String {
+    let parts = entity.0.iter().rev();
+    let parts =
+        parts.map(|(kind, name)| format!("{kind}={}", name.as_deref().unwrap_or(DEFAULT_ENTITY)));
+    Vec::from_iter(parts).join(",")
+}
+
+/// Returns the user of a quota, and then its client id or its address.
+pub(crate) fn client_names(entity: &ClientQuotaEntity) -> Vec<&str> {
+    entity.0.values().rev().filter_map(Option::as_deref).collect()
 }

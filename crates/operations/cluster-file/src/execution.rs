@@ -8,9 +8,9 @@ use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use anyhow::{Context, Result, anyhow, bail, ensure};
-use client::admin::{AclFilter, ConfigResource, NewPartitions, Outcomes, ScramCredentialChange};
+use client::admin::{AclFilter, NewPartitions, Outcomes, ScramCredentialChange};
 use client::{Admin, ErrorCode};
-use inspection::connector_secrets::without_secrets;
+use inspection::connector_secrets::{is_likely_secret, without_secrets};
 use inspection::failure::is_denied;
 use rest::{Method, path_segment};
 use schema_formats::Level;
@@ -19,7 +19,6 @@ use serde_json::{Value, json};
 
 use crate::definitions::Setting;
 use crate::plan::{Change, Operation, Registration, Target};
-use crate::state::services::setting;
 use crate::{Connection, RestApi};
 
 /// A controller rejects a request that needs more than 10,000 metadata records.
@@ -182,7 +181,7 @@ fn take_step<'a>(changes: &mut &'a [Change]) -> Option<&'a [Change]> {
                 1 + topic.configs.len()
                     + topic.partition_count.unwrap_or(16).unsigned_abs() as usize
             }
-            Operation::ConfigureTopic(operations) => operations.len(),
+            Operation::Configure(_, operations) => operations.len(),
             Operation::AddPartitions(total) => total.unsigned_abs() as usize,
             Operation::SetQuota(_, operations) => operations.len(),
             Operation::DeleteTopic | Operation::CreateAcl(_) | Operation::DeleteAcl(_) => 2,
@@ -205,9 +204,7 @@ async fn send_to_brokers<'a>(
     for Change { name, operation, .. } in step {
         match operation {
             Operation::CreateTopic(topic) => topics.push(topic.clone()),
-            Operation::ConfigureTopic(it) => {
-                settings.push((ConfigResource::topic(name), it.clone()))
-            }
+            Operation::Configure(resource, it) => settings.push((resource.clone(), it.clone())),
             Operation::AddPartitions(total) => {
                 growths.push(NewPartitions::increase_to(name, *total))
             }
@@ -233,10 +230,10 @@ async fn send_to_brokers<'a>(
         (Operation::CreateTopic(_), false) => {
             failures(step, names(), admin.create_topics(&topics).await)
         }
-        (Operation::ConfigureTopic(_), true) => {
+        (Operation::Configure(..), true) => {
             failures(step, resources(), admin.validate_config_changes(&settings).await)
         }
-        (Operation::ConfigureTopic(_), false) => {
+        (Operation::Configure(..), false) => {
             failures(step, resources(), admin.incremental_alter_configs(&settings).await)
         }
         (Operation::AddPartitions(_), true) => {
@@ -287,7 +284,7 @@ fn single(step: &[Change], outcome: Result<()>) -> Failures<'_> {
 }
 
 fn describe((change, error): &(&Change, anyhow::Error)) -> String {
-    format!("{}: {error:#}", change.place())
+    format!("{}: {error:#}", change.place)
 }
 
 async fn set_level(registry: &RestApi, path: &str, level: Option<Level>) -> Result<()> {
@@ -328,7 +325,9 @@ async fn put_connector(
     for (key, given) in config {
         let resolved = match given {
             Setting::From(source) => Setting::Hidden(source.read().context(key.clone())?),
-            Setting::Text(text) => setting(key, Some(text), false),
+            Setting::Text(text) if is_likely_secret(key, text) => {
+                Setting::Hidden(Secret::new(text))
+            }
             other => other.clone(),
         };
         body[key] = json!(resolved.value());

@@ -17,21 +17,24 @@ use security::acl::{CLUSTER_NAME, WILDCARD};
 use security::sasl::scram::ITERATIONS;
 
 use crate::definitions::{
-    Connector, DEFAULT_ENTITY, DEFAULT_ITERATIONS, Definitions, ENTITY_KEYS, RESOURCE_KEYS,
-    Reference, SecretSource, Setting, Subject, Topic, User, VERSION, Version,
+    Configured, Connector, DEFAULT_ENTITY, Definitions, ENTITY_KEYS, RESOURCE_KEYS, Reference,
+    SecretSource, Setting, Settings, Subject, Topic, User, VERSION, Version,
 };
+use crate::ownership::{Heading, Owners, Section};
+use crate::settings::{self, DEFAULTS};
 use crate::yaml::{self, Content, Fields, Node};
+use crate::{Variables, spelling};
 
-const SECTIONS: [&str; 8] = [
-    "version",
-    "topics",
-    "acls",
-    "users",
-    "quotas",
-    "schemaCompatibility",
-    "schemas",
-    "connectors",
+const SECTIONS: [(&str, Section); 7] = [
+    ("topics", Section::Topics),
+    ("acls", Section::Acls),
+    ("users", Section::Users),
+    ("quotas", Section::Quotas),
+    ("schemaCompatibility", Section::SchemaCompatibility),
+    ("schemas", Section::Schemas),
+    ("connectors", Section::Connectors),
 ];
+const HEADING_KEYS: [&str; 3] = ["cluster", "owns", "variables"];
 const QUOTA_KEYS: [&str; 5] = [
     "producer_byte_rate",
     "consumer_byte_rate",
@@ -40,22 +43,38 @@ const QUOTA_KEYS: [&str; 5] = [
     "connection_creation_rate",
 ];
 
-/// Reads the text of a file. The files that it names are relative to `directory`.
+/// Reads the text of the file at `path`. The files that it names are relative to its directory.
 ///
 /// # Errors
 /// When the text is not a valid file, or a schema's file cannot be read.
-pub fn read(text: &str, directory: &Path) -> Result<Definitions> {
-    let mut root = yaml::parse(text)?;
-    root.fields(&SECTIONS)?;
-    // A heading without entries is more often unfinished than a request to prune everything.
+pub fn read(text: &str, path: &Path, variables: &mut Variables) -> Result<Definitions> {
+    let (mut root, directory) = (yaml::parse(text)?, path.parent().unwrap_or(Path::new("")));
+    let new_keys =
+        Vec::from_iter(HEADING_KEYS.into_iter().chain(settings::SECTIONS.map(|(key, _)| key)));
+    let known = [&["version"][..], &SECTIONS.map(|(key, _)| key), &new_keys].concat();
+    root.fields(&known)?;
+    // A heading without entries is more often unfinished than a request to prune everything. An
+    // unfinished `owns` must not extend the file to the whole cluster, so it stays and is refused.
     if let Content::Map(sections) = &mut root.content {
-        sections.retain(|(_, section)| !matches!(section.content, Content::Null));
+        sections.retain(|(key, it)| {
+            HEADING_KEYS.contains(&&**key) || !matches!(it.content, Content::Null)
+        });
     }
-    let fields = root.fields(&SECTIONS)?;
-    if let Some(version) = fields.get("version").filter(|it| it.text().ok() != Some(VERSION)) {
-        return Err(version.error(format!("this Klamm reads only version {VERSION}")));
+    let fields = root.fields(&known)?;
+    let is_complete = match fields.get("version").map(|node| (node, node.text().ok())) {
+        None | Some((_, Some("1"))) => false,
+        Some((_, Some(VERSION))) => true,
+        Some((node, _)) => return Err(node.error("this Klamm reads only the versions 1 and 2")),
+    };
+    if is_complete {
+        let defaults = fields.get("variables").cloned();
+        variables.substitute(&mut root, defaults.as_ref())?;
+    } else if let Some((key, node)) = new_keys.iter().find_map(|key| Some((key, fields.get(key)?)))
+    {
+        return Err(node.error(format!("{key} needs `version: {VERSION}`")));
     }
-    Ok(Definitions {
+    let fields = root.fields(&known)?;
+    let mut file = Definitions {
         topics: fields.read("topics", |node| by_name(node, topic))?,
         acls: fields.read("acls", acls)?,
         users: fields.read("users", |node| by_name(node, |_, it| user(it, directory)))?,
@@ -64,7 +83,59 @@ pub fn read(text: &str, directory: &Path) -> Result<Definitions> {
         schemas: fields.read("schemas", |node| by_name(node, |_, it| subject(it, directory)))?,
         connectors: fields
             .read("connectors", |node| by_name(node, |_, it| connector(it, directory)))?,
+        ..Definitions::default()
+    };
+    for (key, section) in settings::SECTIONS {
+        file.settings
+            .extend(fields.read(key, |node| configured(node, section))?.map(|all| (section, all)));
+    }
+    let sections =
+        SECTIONS.iter().chain(&settings::SECTIONS).filter(|(key, _)| fields.get(key).is_some());
+    let heading = Heading {
+        name: path.display().to_string(),
+        is_complete,
+        cluster: fields.read("cluster", Node::text)?.map(str::to_owned),
+        prefixes: fields.read("owns", prefixes)?.unwrap_or_default(),
+        sections: sections.map(|(_, section)| *section).collect(),
+    };
+    file.owners = Owners::of_file(heading, file.names().map(|(section, name, _)| (section, name)));
+    Ok(file)
+}
+
+fn prefixes(node: &Node) -> Result<Vec<String>> {
+    let prefixes = node.items()?.iter().map(|item| match item.text()? {
+        "" => Err(item.error("an empty prefix would match every name")),
+        text if text.contains('*') => Err(item.error("write a prefix without *")),
+        text => Ok(text.to_owned()),
+    });
+    let prefixes = prefixes.collect::<Result<Vec<_>>>()?;
+    if prefixes.is_empty() { Err(node.error("list at least one prefix")) } else { Ok(prefixes) }
+}
+
+fn configured(node: &Node, section: Section) -> Result<BTreeMap<String, Configured>> {
+    if section == Section::Defaults {
+        return Ok([(
+            DEFAULTS.to_owned(),
+            Configured { line: node.line, config: by_name(node, setting)? },
+        )]
+        .into());
+    }
+    by_name(node, |_, node| {
+        Ok(Configured { line: node.line, config: config(&node.fields(&["config"])?)? })
     })
+}
+
+fn config(fields: &Fields<'_>) -> Result<Settings> {
+    Ok(fields.read("config", |config| by_name(config, setting))?.unwrap_or_default())
+}
+
+fn setting(key: &str, value: &Node) -> Result<Option<String>> {
+    let text = match &value.content {
+        Content::Null => return Ok(None),
+        Content::List(items) => items.iter().map(Node::text).collect::<Result<Vec<_>>>()?.join(","),
+        _ => value.text()?.to_owned(),
+    };
+    without_units(key, &text).map(Some).map_err(|error| value.error(error))
 }
 
 fn by_name<T>(node: &Node, read: impl Fn(&str, &Node) -> Result<T>) -> Result<BTreeMap<String, T>> {
@@ -81,27 +152,17 @@ fn by_name<T>(node: &Node, read: impl Fn(&str, &Node) -> Result<T>) -> Result<BT
 fn topic(name: &str, node: &Node) -> Result<Topic> {
     name.parse::<TopicName>().map_err(|error| node.error(error))?;
     let fields = node.fields(&["partitions", "replicas", "config"])?;
-    let setting = |key: &str, value: &Node| {
-        let text = match &value.content {
-            Content::Null => return Ok(None),
-            Content::List(items) => {
-                items.iter().map(Node::text).collect::<Result<Vec<_>>>()?.join(",")
-            }
-            _ => value.text()?.to_owned(),
-        };
-        without_units(key, &text).map(Some).map_err(|error| value.error(error))
-    };
     Ok(Topic {
         line: node.line,
         partitions: fields.read("partitions", count)?,
         replicas: fields.read("replicas", count)?,
-        config: fields.read("config", |config| by_name(config, setting))?.unwrap_or_default(),
+        config: config(&fields)?,
     })
 }
 
 fn acls(node: &Node) -> Result<BTreeSet<AclBinding>> {
     let prefixed = RESOURCE_KEYS.map(|(key, _)| format!("{key}Prefix"));
-    let mut known = vec!["principal", "host", "allow", "deny"];
+    let mut known = vec!["principal", "host", "allow", "deny", "literal"];
     known.extend(RESOURCE_KEYS.map(|(key, _)| key));
     known.extend(prefixed.iter().map(String::as_str).filter(|key| *key != "clusterPrefix"));
     let mut bindings = BTreeSet::new();
@@ -113,6 +174,7 @@ fn acls(node: &Node) -> Result<BTreeSet<AclBinding>> {
         else {
             return Err(item.error("an ACL needs a principal, `allow` or `deny`, and a resource"));
         };
+        let is_literal = fields.read("literal", flag)?.unwrap_or(false);
         for (resource_type, pattern_type, name) in resources {
             for &(permission, operation) in &operations {
                 let binding = AclBinding {
@@ -125,6 +187,11 @@ fn acls(node: &Node) -> Result<BTreeSet<AclBinding>> {
                     permission,
                 };
                 binding.validate(true).map_err(|error| item.error(error))?;
+                if let Some(advice) = spelling::mistake(&binding).filter(|_| !is_literal) {
+                    return Err(item.error(format!(
+                        "{advice}. If you mean exactly this, add `literal: true`"
+                    )));
+                }
                 bindings.insert(binding);
             }
         }
@@ -168,8 +235,8 @@ fn user(node: &Node, directory: &Path) -> Result<User> {
         mechanisms.insert(choice(item, &["SCRAM-SHA-256", "SCRAM-SHA-512"], parse)?);
     }
     mechanisms.extend(mechanisms.is_empty().then_some(ScramMechanism::Sha512));
-    let iterations = fields.read("iterations", count)?.unwrap_or(DEFAULT_ITERATIONS);
-    if !ITERATIONS.contains(&iterations.unsigned_abs()) {
+    let iterations = fields.read("iterations", count::<i32>)?;
+    if iterations.is_some_and(|count| !ITERATIONS.contains(&count.unsigned_abs())) {
         let (least, most) = ITERATIONS.into_inner();
         return Err(node.error(format!("iterations takes a number from {least} to {most}")));
     }
@@ -259,9 +326,7 @@ fn version(node: &Node, directory: &Path) -> Result<Version> {
             .ok_or_else(|| node.error("add type: avro, json or protobuf"))?,
         text,
         references: references.map(reference).collect::<Result<_>>()?,
-        is_unchecked: fields
-            .read("unchecked", |it| choice(it, &["true", "false"], |text| text.parse().ok()))?
-            .unwrap_or(false),
+        is_unchecked: fields.read("unchecked", flag)?.unwrap_or(false),
     })
 }
 
@@ -300,6 +365,10 @@ fn connector(node: &Node, directory: &Path) -> Result<Connector> {
     // The key of the connector is its name.
     config.remove("name");
     Ok(Connector { line: node.line, config })
+}
+
+fn flag(node: &Node) -> Result<bool> {
+    choice(node, &["true", "false"], |text| text.parse().ok())
 }
 
 fn count<T: FromStr + PartialOrd + Default>(node: &Node) -> Result<T> {

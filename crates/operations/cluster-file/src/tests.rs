@@ -2,9 +2,14 @@
 
 use std::path::Path;
 
+use inspection::topic_owner::TopicOwner;
 use schema_formats::Level;
 
-use crate::{Definitions, Mode, Plan, State, read, write};
+use crate::{Definitions, Mode, Plan, State, Variables, write};
+
+fn read(text: &str, path: &Path) -> anyhow::Result<Definitions> {
+    crate::read(text, path, &mut Variables::default())
+}
 
 fn parse(text: &str) -> Definitions {
     read(text, Path::new("")).unwrap()
@@ -20,8 +25,20 @@ fn state(text: &str) -> State {
 
 /// The changes, the refusals and the notes, as lines.
 fn plan(file: &str, state: &State, mode: Mode) -> String {
-    let Plan { changes, refusals, notes } = Plan::new(&parse(file), state, mode);
-    Vec::from_iter(changes.iter().map(ToString::to_string).chain(refusals).chain(notes)).join("\n")
+    lines(Plan::new(&parse(file), state, mode))
+}
+
+fn lines(Plan { changes, refusals, drift, notes, .. }: Plan) -> String {
+    let changes = changes.iter().map(ToString::to_string);
+    Vec::from_iter(changes.chain(refusals).chain(drift).chain(notes)).join("\n")
+}
+
+/// Combines files of version 2, which are called a, b and so on.
+fn combined(files: &[&str]) -> anyhow::Result<Definitions> {
+    let files = files.iter().zip(["a", "b", "c"]);
+    Definitions::combine(
+        files.map(|(text, name)| read(&format!("version: 2\n{text}"), Path::new(name)).unwrap()),
+    )
 }
 
 /// A subject with Avro versions. A type that ends with `!` is unchecked.
@@ -44,7 +61,15 @@ fn an_error_names_its_line_and_no_secret() {
         ("users:\n  a: {password:hunter2}\n", "line 2: write a colon and a space after password"),
         ("users:\n  '': {}\n", "line 2: a name is empty"),
         ("acls:\n  - {topic: *}\n", "a value that starts with * needs quotes"),
-        ("version: 2\n", "line 1: this Klamm reads only version 1"),
+        ("version: 3\n", "line 1: this Klamm reads only the versions 1 and 2"),
+        ("topics: {}\nowns: [a]\n", "line 2: owns needs `version: 2`"),
+        ("version: 2\nowns:\n", "line 2: list at least one prefix"),
+        ("version: 2\nowns: shop.*\n", "line 2: write a prefix without *"),
+        ("version: 2\ntopics:\n  a-${var.x}:\n", "line 3: the variable x has no value"),
+        ("acls: [{principal: 'User:a', deny: Read, topic: shop.*}]", "write `topicPrefix: shop.`"),
+        ("acls: [{principal: 'User:a', deny: Read, groupPrefix: a*}]", "write `groupPrefix: a`"),
+        ("acls: [{principal: 'user:billing', deny: Read, topic: a}]", "write User:billing"),
+        ("acls: [{principal: 'User:shop-*', deny: Read, topic: a}]", "no pattern such as shop-*"),
     ] {
         let error = read(text, Path::new("")).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
@@ -135,4 +160,130 @@ fn an_export_means_the_same_to_every_parser_and_rebuilds_any_history() {
     assert_eq!(text.matches("unchecked: true").count(), 1, "{text}");
     assert_eq!(plan(&text, &cluster, Mode::Prune), "");
     assert_eq!(Plan::new(&parse(&text), &State::default(), Mode::Update).refusals, [""; 0]);
+}
+
+#[test]
+fn only_version_2_removes_a_setting_and_a_pruning_of_version_1_reports_it() {
+    let cluster = state(
+        "topics: {a: {config: {flush.ms: 1h, leader.replication.throttled.replicas: '*'}}}
+quotas: [{user: u, producer_byte_rate: 1KiB, consumer_byte_rate: 1KiB}]
+users: {u: {password: {env: P}, mechanisms: [SCRAM-SHA-256, SCRAM-SHA-512]}}
+schemas: {s: {compatibility: FULL}}
+connectors: {c: {config: {connector.class: C, file: f, klamm.signals: x}}}",
+    );
+    let file = "topics: {a: {}}\nquotas: [{user: u, consumer_byte_rate: 1KiB}]\n\
+                users: {u: {password: {env: P}}}\nschemas: {s: {}}\n\
+                connectors: {c: {config: {connector.class: C}}}";
+    assert_eq!(plan(file, &cluster, Mode::Update), "");
+    let reported = plan(file, &cluster, Mode::Prune);
+    assert_eq!(
+        Vec::from_iter(reported.lines().filter_map(|line| line.split(',').next())),
+        [
+            "topic a has flush.ms 1h",
+            "quota user=u has producer_byte_rate 1KiB",
+            "user u has SCRAM-SHA-256",
+            "subject s has compatibility FULL",
+            "connector c has file"
+        ]
+    );
+    let file = format!("version: 2\n{file}");
+    assert_eq!(
+        plan(&file, &cluster, Mode::Update),
+        "~ topic a: flush.ms 1h -> unset\n~ quota user=u: producer_byte_rate 1KiB -> unset\n\
+         - user u: SCRAM-SHA-256\n~ subject s: compatibility FULL -> unset\n\
+         ~ connector c: file f -> unset"
+    );
+    assert_eq!(plan(&file, &cluster, Mode::CreateMissing), "");
+}
+
+#[test]
+fn a_file_reports_and_prunes_only_what_it_owns() {
+    let cluster = state(
+        "version: 2
+topics: {shop-a: {}, shop-old: {}, pay-a: {}, other: {}}
+groups: {shop-g: &g {config: {share.isolation.level: read_committed}}, pay-g: *g}
+quotas: [{user: shop-u, producer_byte_rate: 1}, {user: <default>, producer_byte_rate: 1}]
+acls:
+  - {principal: 'User:x', allow: Read, topic: [shop-a, pay-a, '*']}
+  - {principal: 'User:shop-u', allow: Read, topic: pay-a}",
+    );
+    let shop = "owns: [shop-]\ntopics: {shop-a: {}}\ngroups: {}\nquotas: []\nacls: []";
+    let planned = |files: &[&str], mode| Plan::new(&combined(files).unwrap(), &cluster, mode);
+    assert_eq!(
+        lines(planned(&[shop], Mode::Prune)),
+        "- group shop-g\n- topic shop-old (can lose records)\n- quota user=shop-u\n\
+         - ACL User:x: Allow Read on Topic shop-a"
+    );
+    let checked = planned(&[shop], Mode::Update);
+    assert_eq!((checked.changes.len(), checked.drift.len()), (0, 4));
+    // The second file has no section for topics, so its topics are not managed.
+    let rest = lines(planned(&["topics: {shop-a: {}, shop-old: {}}", "owns: pay-"], Mode::Prune));
+    assert_eq!(rest, "- topic other (can lose records)");
+    let added = planned(&["topics: {pay-a: {}}\nacls: []"], Mode::Update);
+    assert_eq!(added.drift.len(), 2, "{added:?}");
+}
+
+#[test]
+fn two_files_cannot_claim_one_name() {
+    for (files, expected) in [
+        (["topics: {t: {}}", "topics: {t: {}}"], "a and b both define the topic t"),
+        (["owns: shop", "owns: shop-eu"], "a owns shop, and b owns shop-eu, which overlap"),
+        (
+            ["topics: {shop-a: {}}", "owns: shop-"],
+            "a defines the topic shop-a, but b owns that name",
+        ),
+        (
+            ["owns: shop-", "quotas: [{user: shop-u}]"],
+            "b defines the quota user=shop-u, but a owns",
+        ),
+        (["defaults: {}", "defaults: {}"], "both define the cluster defaults"),
+    ] {
+        let error = combined(&files).unwrap_err().to_string();
+        assert!(error.contains(expected), "{error}");
+    }
+}
+
+#[test]
+fn a_variable_is_text_and_exists_only_in_version_2() {
+    let file = "topics:\n  orders-${var.env}:\n    partitions: ${var.count}\n\
+                connectors:\n  c:\n    config:\n      connector.class: ${topic} $${var.x} ${var.text}\n";
+    let mut variables = Variables::default();
+    variables.add_file("env: dev\ntext: 'a: [b'\nunused: 1").unwrap();
+    variables.set("env", "prod");
+    let text = format!("version: 2\nvariables: {{count: 3, env: test}}\n{file}");
+    let read = crate::read(&text, Path::new(""), &mut variables).unwrap();
+    assert_eq!(
+        lines(Plan::new(&read, &State::default(), Mode::Update)),
+        "+ topic orders-prod: partitions 3\n+ connector c: ${topic} ${var.x} a: [b"
+    );
+    variables.check_all_used().unwrap();
+    variables.set("cuont", "6");
+    assert!(variables.check_all_used().is_err());
+    let old = "connectors: {c: {config: {connector.class: '${var.x}'}}}";
+    assert_eq!(plan(old, &State::default(), Mode::Update), "+ connector c: ${var.x}");
+    assert_eq!(plan(&write(&state(old)), &state(old), Mode::Prune), "");
+}
+
+#[test]
+fn an_export_of_an_old_kafka_has_its_removed_keys_in_comments() {
+    let mut cluster = state(
+        "topics:
+  a: {config: {message.format.version: '2.8', segment.bytes: 100, retention.ms: 1h}}
+  stripe-connect-status: {}
+acls: [{principal: 'user:a', allow: Read, topic: 'shop.*', literal: true}]",
+    );
+    cluster.owners.insert("stripe-connect-status".to_owned(), TopicOwner::Connect);
+    let text = write(&cluster);
+    for part in [
+        "# message.format.version: ",
+        "# segment.bytes: 100 is",
+        "\n  stripe-connect-status:",
+        "literal: true",
+    ] {
+        assert!(text.contains(part), "{part}: {text}");
+    }
+    assert_eq!(plan(&text, &cluster, Mode::Prune), "");
+    assert!(
+        plan(&text, &State::default(), Mode::Update).starts_with("+ topic a: retention.ms 1h\n")
+    );
 }

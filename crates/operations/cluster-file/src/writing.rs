@@ -3,29 +3,32 @@
 //! Invariants:
 //! - Applying the file to the same cluster changes nothing.
 //! - Each secret is replaced with the name of a variable.
+//! - Whatever the cluster has and the format cannot hold is named in a comment.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use client::admin::{AclBinding, AclPermission, ClientQuotaEntity, PatternType, ResourceType};
+use inspection::connector_secrets::is_likely_secret;
 use inspection::topic_owner::TopicOwner;
 use inspection::topic_settings::with_units;
 use schema_formats::indented;
 use security::acl::WILDCARD;
+use terminal::words::printable;
 
-use crate::State;
 use crate::definitions::{
-    Connector, DEFAULT_ENTITY, DEFAULT_ITERATIONS, ENTITY_KEYS, RESOURCE_KEYS, SecretSource,
-    Setting, Subject, Topic, User, VERSION, Version,
+    Configured, Connector, DEFAULT_ENTITY, DEFAULT_ITERATIONS, ENTITY_KEYS, RESOURCE_KEYS,
+    SecretSource, Setting, Settings, Subject, Topic, User, VERSION, Version,
 };
+use crate::ownership::Section;
 use crate::portable::portable;
+use crate::settings::{DEFAULTS, SECTIONS, is_transient};
 use crate::yaml::{needs_escape, scalar};
+use crate::{State, spelling, variables};
 
-/// Settings that a running operation adds to a topic, and that mean nothing in another cluster.
-const TRANSIENT_KEYS: [&str; 2] =
-    [".replication.throttled.replicas", "klamm.remote.storage.restore"];
+const LIMITS: &str =
+    "# This file has no records, offsets, schema ids, placements of replicas or delegation tokens.";
 
-/// The text of the file. It leaves out the topics of the platform and of Streams applications, and
-/// starts with a comment on anything else that it lacks.
+/// The text of the file. It starts with comments on what it lacks.
 pub fn write(state: &State) -> String {
     let (all, mut lines) = (&portable(&state.definitions), omissions(state));
     lines.push(format!("version: {VERSION}"));
@@ -35,24 +38,37 @@ pub fn write(state: &State) -> String {
         Some(body) if body.is_empty() => lines.push(format!("{name}: {empty}")),
         Some(body) => lines.extend([format!("{name}:")].into_iter().chain(indent(body))),
     };
-    let is_own = |name: &str| !state.owners.contains_key(name);
+    let is_own = |name: &str| state.owners.get(name) != Some(&TopicOwner::Brokers);
+    for (key, kind) in SECTIONS {
+        let body = all.settings.get(&kind).map(|all| match kind {
+            Section::Defaults => {
+                all.get(DEFAULTS).map(|it| settings(kind, &it.config)).unwrap_or_default()
+            }
+            _ => by_name(all, |_| true, |it: &Configured| config(kind, &it.config)),
+        });
+        section(key, "{}", body);
+    }
     section("schemas", "{}", all.schemas.as_ref().map(|it| by_name(it, |_| true, subject)));
     section("topics", "{}", all.topics.as_ref().map(|it| by_name(it, is_own, topic)));
     section("users", "{}", all.users.as_ref().map(|it| by_name(it, |_| true, user)));
     section("acls", "[]", all.acls.as_ref().map(acls));
     section("quotas", "[]", all.quotas.as_ref().map(|it| it.iter().flat_map(quota).collect()));
     section("connectors", "{}", all.connectors.as_ref().map(|it| by_name(it, |_| true, connector)));
-    lines.join("\n") + "\n"
+    variables::escape(&lines.join("\n")) + "\n"
 }
 
 fn omissions(state: &State) -> Vec<String> {
-    let topics = state.owners.iter().filter(|(_, owner)| **owner == TopicOwner::Streams);
-    let topics = topics.map(|(name, _)| format!("# Streams creates the topic {name} itself."));
+    let of_brokers = state.owners.iter().filter(|(_, owner)| **owner == TopicOwner::Brokers);
+    let of_brokers = Vec::from_iter(of_brokers.map(|(name, _)| name.as_str())).join(", ");
+    let topics = (!of_brokers.is_empty())
+        .then(|| format!("# The brokers create these topics themselves: {of_brokers}."));
+    let others =
+        state.omissions.iter().map(|sentence| format!("# {}", printable(sentence.as_bytes())));
     let subjects = state.definitions.schemas.iter().flatten().filter(|it| it.1.has_other_settings);
     let subjects = subjects.map(|(name, _)| {
         format!("# Only `klamm schemas export` has all settings and metadata of {}.", scalar(name))
     });
-    topics.chain(subjects).collect()
+    [LIMITS.to_owned()].into_iter().chain(topics).chain(others).chain(subjects).collect()
 }
 
 fn by_name<T>(
@@ -67,18 +83,32 @@ fn by_name<T>(
 fn topic(topic: &Topic) -> Vec<String> {
     let mut lines = Vec::from_iter(topic.partitions.map(|count| format!("partitions: {count}")));
     lines.extend(topic.replicas.map(|count| format!("replicas: {count}")));
-    let config = topic.config.iter().filter_map(|(key, value)| {
-        let value =
-            value.as_ref().filter(|_| !TRANSIENT_KEYS.iter().any(|it| key.ends_with(it)))?;
-        Some(format!("{}: {}", scalar(key), scalar(&with_units(key, value))))
-    });
-    lines.extend(
-        Some(Vec::from_iter(config))
-            .filter(|it| !it.is_empty())
-            .into_iter()
-            .flat_map(|it| nested("config", it)),
-    );
+    lines.extend(config(Section::Topics, &topic.config));
     lines
+}
+
+fn config(section: Section, config: &Settings) -> Vec<String> {
+    let lines = settings(section, config);
+    if lines.is_empty() { lines } else { nested("config", lines) }
+}
+
+fn settings(section: Section, config: &Settings) -> Vec<String> {
+    let lines = config.iter().filter(|(key, _)| !is_transient(key)).map(|(key, value)| {
+        let line = format!(
+            "{}: {}",
+            scalar(key),
+            scalar(&with_units(key, value.as_deref().unwrap_or_default()))
+        );
+        match section.obstacle(key, value.as_deref()) {
+            None => line,
+            // A key that Klamm does not know may have a secret.
+            Some(reason) if is_likely_secret(key, value.as_deref().unwrap_or_default()) => {
+                format!("# {} is left out, because {reason}.", scalar(key))
+            }
+            Some(reason) => format!("# {line} is left out, because {reason}."),
+        }
+    });
+    lines.collect()
 }
 
 fn user(user: &User) -> Vec<String> {
@@ -88,7 +118,9 @@ fn user(user: &User) -> Vec<String> {
         format!("mechanisms: [{mechanisms}]"),
     ];
     lines.extend(
-        (user.iterations != DEFAULT_ITERATIONS).then(|| format!("iterations: {}", user.iterations)),
+        user.iterations
+            .filter(|count| *count != DEFAULT_ITERATIONS)
+            .map(|count| format!("iterations: {count}")),
     );
     lines
 }
@@ -98,11 +130,14 @@ fn acls(bindings: &BTreeSet<AclBinding>) -> Vec<String> {
     let mut grouped = BTreeMap::<_, Vec<&str>>::new();
     for it in bindings {
         let resource = (it.resource_type, it.pattern_type, &it.resource_name);
-        let group = grouped.entry((&it.principal, resource, it.permission, &it.host)).or_default();
+        let is_literal = spelling::mistake(it).is_some();
+        let group = grouped
+            .entry((&it.principal, resource, it.permission, &it.host, is_literal))
+            .or_default();
         group.push(it.operation.name());
     }
-    let items =
-        grouped.into_iter().flat_map(|((principal, resource, permission, host), operations)| {
+    let items = grouped.into_iter().flat_map(
+        |((principal, resource, permission, host, is_literal), operations)| {
             let (resource_type, pattern, name) = resource;
             let (key, _) =
                 RESOURCE_KEYS.iter().find(|it| it.1 == resource_type).expect("each has a key");
@@ -117,8 +152,10 @@ fn acls(bindings: &BTreeSet<AclBinding>) -> Vec<String> {
                 },
             ];
             lines.extend((host != WILDCARD).then(|| format!("host: {}", scalar(host))));
+            lines.extend(is_literal.then(|| "literal: true".to_owned()));
             item(lines)
-        });
+        },
+    );
     items.collect()
 }
 
@@ -184,6 +221,7 @@ fn secret(source: &SecretSource) -> String {
     match source {
         SecretSource::Variable(name) => format!("{{env: {name}}}"),
         SecretSource::File(path) => format!("{{file: {}}}", scalar(&path.display().to_string())),
+        SecretSource::Read(_) => unreachable!("an export has replaced each secret with a variable"),
     }
 }
 

@@ -71,6 +71,13 @@ impl TopicOwner {
         Self::of(topic).is_some_and(|owner| owner != Self::Streams)
     }
 
+    /// Whether a topic has one of the names that the brokers, the registry and Connect use by
+    /// default. Only such a topic may be hidden, because [`Self::of`] also matches users' topics.
+    pub fn is_certainly_platform(topic: &str) -> bool {
+        Self::of(topic) == Some(Self::Brokers)
+            || ["_schemas", "connect-configs", "connect-offsets", "connect-status"].contains(&topic)
+    }
+
     /// The content of the topic, to follow "it has".
     pub const fn content(self) -> &'static str {
         match self {

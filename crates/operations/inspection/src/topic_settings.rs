@@ -95,6 +95,11 @@ pub async fn add_inherited_retention(
     }
 }
 
+/// Whether a retention is less than a second. Its author has most likely meant days or hours.
+pub fn lacks_unit(key: &str, value: &str) -> bool {
+    key == "retention.ms" && value.trim().parse().is_ok_and(|ms: i64| (1..1000).contains(&ms))
+}
+
 /// Whether retention becomes shorter, or records are removed in another way than before. `key` is a
 /// key of a topic or its synonym on a broker. An unknown value is none, and counts as the worst
 /// case.

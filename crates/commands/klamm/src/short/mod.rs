@@ -10,6 +10,7 @@ pub mod consume;
 pub mod groups;
 mod moments;
 pub mod produce;
+mod retention;
 pub mod topics;
 
 use std::io;

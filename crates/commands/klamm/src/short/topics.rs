@@ -24,7 +24,9 @@ use terminal::json_line::Object;
 use terminal::measures::count_of;
 use terminal::output::{Cell, Column, Layout, Output, Table, Width};
 
-use super::{Request, check_name, existing_topic, refuse_platform_topic, run, suggestion};
+use super::{
+    Request, check_name, existing_topic, refuse_platform_topic, retention, run, suggestion,
+};
 use crate::short_options;
 
 const ALL: OptionSpec =
@@ -51,7 +53,7 @@ pub const DESCRIBE: Control = Control {
 pub const CREATE: Control = Control {
     about: "Creates a topic. Numbers and settings that are left out take the cluster's defaults. \
             Example: klamm topics create orders -p 6 retention.ms=7d",
-    options: short_options![PARTITIONS, REPLICAS, IF_MISSING],
+    options: short_options![PARTITIONS, REPLICAS, IF_MISSING, YES],
     operand: "NAME [KEY=VALUE]...",
 };
 
@@ -77,8 +79,9 @@ pub const DELETE: Control = Control {
 pub fn list(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     run(&LIST, call, out, async |request, out| {
         let mut topics = request.target.admin().await?.list_topics().await?;
-        topics
-            .retain(|topic| request.values.has(ALL.long) || !TopicOwner::is_platform(&topic.name));
+        topics.retain(|topic| {
+            request.values.has(ALL.long) || !TopicOwner::is_certainly_platform(&topic.name)
+        });
         let rows = topics.iter().map(|topic| {
             let replica_count = topic.partitions.iter().map(|it| it.replicas.len()).min();
             vec![Cell::of(&*topic.name), Cell::of(topic.partitions.len()), Cell::of(replica_count)]
@@ -116,7 +119,11 @@ pub fn create(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             configs: settings(&operands[1..])?,
         };
         let admin = target.admin().await?;
-        target.announce();
+        let mut settings = topic.configs.iter();
+        match settings.find_map(|(key, value)| retention::unit_warning(name, key, value)) {
+            Some(warning) => target.insist(&warning)?,
+            None => target.announce(),
+        }
         let outcome = admin.create_topics(std::slice::from_ref(&topic)).await.remove(name);
         let is_new = match outcome.transpose() {
             Err(error) if error.code() == Some(ErrorCode::TOPIC_ALREADY_EXISTS) => {
@@ -180,7 +187,8 @@ async fn change(
     let (name, total) = (&operands[0], count(values, PARTITIONS)?);
     ensure!(!settings.is_empty() || total.is_some(), "name a setting after the topic");
     let admin = target.admin().await?;
-    let partition_count = existing_topic(admin.cluster(), name).await?.partitions.len();
+    let topic = existing_topic(admin.cluster(), name).await?;
+    let partition_count = topic.partitions.len();
     let resource = ConfigResource::topic(name);
     let described = admin.describe_configs(std::slice::from_ref(&resource), true).await;
     let mut entries = described.into_values().next().transpose()?.unwrap_or_default();
@@ -209,9 +217,16 @@ async fn change(
         lasting.push(format!("change {risky} of {name}, which can delete records,"));
     }
     lasting.extend(total.map(|_| format!("add partitions to {name}, which cannot be undone,")));
-    match lasting.is_empty() {
-        true => target.announce(),
-        false => target.confirm(&lasting.join(" and "))?,
+    let mut losses = Vec::new();
+    for Difference { key, after, .. } in differences.iter().filter(is_risky) {
+        losses.extend(
+            retention::loss(&admin, &topic, key, after.as_deref().unwrap_or_default()).await,
+        );
+    }
+    match (losses.is_empty(), lasting.is_empty()) {
+        (false, _) => target.insist(&losses.join(" and "))?,
+        (true, false) => target.confirm(&lasting.join(" and "))?,
+        (true, true) => target.announce(),
     }
     first_failure(admin.incremental_alter_configs(changes).await)?;
     differences.drain(..).try_for_each(|difference| difference.print(name, out))?;

@@ -5,42 +5,71 @@
 
 use std::collections::BTreeSet;
 
-use client::admin::{
-    AclBinding, AclOperation, AclPermission, ClientQuotaEntity, PatternType, ResourceType,
-};
+use client::admin::{AclBinding, AclOperation, AclPermission, PatternType, ResourceType};
 use inspection::topic_owner::TopicOwner;
 use inspection::topic_settings::with_units;
 use protocol::Collect;
 use security::acl::{WILDCARD, WILDCARD_PRINCIPAL};
 
-use super::{Action, Mode, Operation, Planner, transition, unlisted};
-use crate::definitions::DEFAULT_ENTITY;
+use super::{Action, Mode, Operation, Planner, transition};
+use crate::definitions::{DEFAULT_ITERATIONS, SecretSource, client_names, quota_name};
+use crate::ownership::Section;
 
 impl Planner<'_> {
-    /// A password cannot be read back, so an existing one stays as it is.
+    /// A password cannot be read back, so each password that is available is set again.
     pub(super) fn plan_users(&mut self) {
         let existing = self.state.definitions.users.as_ref();
         for (name, user) in self.file.users.iter().flatten() {
-            let current = existing.and_then(|users| users.get(name));
-            let is_missing =
-                |it: &&_| current.is_none_or(|current| !current.mechanisms.contains(*it));
-            for &mechanism in user.mechanisms.iter().filter(is_missing) {
-                let (iterations, password) = (user.iterations, user.password.clone());
-                let operation = Operation::SetPassword { mechanism, iterations, password };
+            let (subject, current) =
+                ((Section::Users, name.as_str(), user.line), existing.and_then(|it| it.get(name)));
+            let mut stored = current.map(|current| current.mechanisms.clone()).unwrap_or_default();
+            let unlisted = stored.difference(&user.mechanisms).copied().collect();
+            let removed = self.removals(subject, unlisted, ToString::to_string);
+            stored.retain(|mechanism| !removed.contains(mechanism));
+            let iterations = user
+                .iterations
+                .or(current.and_then(|it| it.iterations))
+                .unwrap_or(DEFAULT_ITERATIONS);
+            let not_compared = match &user.password {
+                SecretSource::Read(Ok(_)) => None,
+                SecretSource::Read(Err(reason)) => Some(reason.as_str()),
+                _ => Some("the brokers do not return passwords"),
+            };
+            // The former password must not keep working with a mechanism that the file omits.
+            for &mechanism in user.mechanisms.union(&stored) {
+                let (action, detail) = match (stored.contains(&mechanism), not_compared) {
+                    (false, _) => (Action::Create, mechanism.to_string()),
+                    (true, None) => (Action::Update, format!("{mechanism}, set the password")),
+                    (true, Some(_)) => continue,
+                };
+                let password = user.password.clone();
                 self.add(
-                    Action::Create,
-                    ("user", name, user.line),
+                    action,
+                    subject,
+                    vec![detail],
+                    Operation::SetPassword { mechanism, iterations, password },
+                );
+            }
+            if let Some(reason) = not_compared.filter(|_| !stored.is_empty()) {
+                self.plan.not_compared.push(format!("the password of {name}: {reason}"));
+            }
+            for mechanism in removed {
+                self.add(
+                    Action::Delete,
+                    subject,
                     vec![mechanism.to_string()],
-                    operation,
+                    Operation::DeletePassword(mechanism),
                 );
             }
         }
     }
 
     pub(super) fn prune_users(&mut self) {
-        for (name, user) in
-            unlisted(self.file.users.as_ref(), self.state.definitions.users.as_ref())
-        {
+        for (name, user) in self.unlisted(
+            Section::Users,
+            self.file.users.as_ref(),
+            self.state.definitions.users.as_ref(),
+        ) {
             if self.state.caller.as_ref() == Some(name) {
                 self.plan.notes.push(format!("the user {name}, with which you have logged in"));
             } else if self.state.brokers_use_scram {
@@ -54,7 +83,7 @@ impl Planner<'_> {
                     let operation = Operation::DeletePassword(mechanism);
                     self.add(
                         Action::Delete,
-                        ("user", name, 0),
+                        (Section::Users, name, 0),
                         vec![mechanism.to_string()],
                         operation,
                     );
@@ -68,7 +97,12 @@ impl Planner<'_> {
         for acl in self.file.acls.iter().flatten() {
             if existing.is_none_or(|existing| !existing.contains(acl)) {
                 let operation = Operation::CreateAcl(acl.clone());
-                self.add(Action::Create, ("ACL", &acl.principal, 0), vec![rule(acl)], operation);
+                self.add(
+                    Action::Create,
+                    (Section::Acls, &acl.principal, 0),
+                    vec![rule(acl)],
+                    operation,
+                );
             }
         }
     }
@@ -78,7 +112,8 @@ impl Planner<'_> {
             return;
         };
         let (needed, mut spared) = (self.needed_principals(existing), BTreeSet::new());
-        for acl in existing.difference(listed) {
+        let unlisted = Vec::from_iter(existing.difference(listed).filter(|acl| self.owns_acl(acl)));
+        for acl in unlisted {
             let is_of_platform = acl.resource_type == ResourceType::Topic
                 && TopicOwner::is_platform(&acl.resource_name);
             if acl.permission == AclPermission::Allow
@@ -87,7 +122,12 @@ impl Planner<'_> {
                 spared.insert(acl.principal.as_str());
             } else {
                 let operation = Operation::DeleteAcl(acl.clone());
-                self.add(Action::Delete, ("ACL", &acl.principal, 0), vec![rule(acl)], operation);
+                self.add(
+                    Action::Delete,
+                    (Section::Acls, &acl.principal, 0),
+                    vec![rule(acl)],
+                    operation,
+                );
             }
         }
         let note = |principal| format!("ACLs of {principal}, which you or the platform may need");
@@ -99,7 +139,15 @@ impl Planner<'_> {
         for (entity, values) in self.file.quotas.iter().flatten() {
             let current = existing.and_then(|quotas| quotas.get(entity));
             let now = |key: &str| current.and_then(|values| *values.get(key)?);
+            let unlisted =
+                current.into_iter().flatten().filter(|(key, _)| !values.contains_key(*key));
+            let shown = |key: &&String| {
+                format!("{key} {}", with_units(key, &now(key).unwrap_or(0.0).to_string()))
+            };
+            let subject = (Section::Quotas, &*quota_name(entity), 0);
+            let removed = self.removals(subject, unlisted.map(|(key, _)| key).collect(), shown);
             let changed = values.iter().filter(|(key, value)| now(key) != **value);
+            let changed = changed.chain(removed.into_iter().map(|key| (key, &None)));
             let changed = Vec::from_iter(changed.map(|(key, value)| (key.clone(), *value)));
             if changed.is_empty() || (current.is_some() && self.mode == Mode::CreateMissing) {
                 continue;
@@ -110,23 +158,46 @@ impl Planner<'_> {
             });
             let action = if current.is_some() { Action::Update } else { Action::Create };
             let details = details.collect();
-            self.add(
-                action,
-                ("quota", &name_of(entity), 0),
-                details,
-                Operation::SetQuota(entity.clone(), changed),
-            );
+            self.add(action, subject, details, Operation::SetQuota(entity.clone(), changed));
         }
     }
 
     pub(super) fn prune_quotas(&mut self) {
-        for (entity, values) in
-            unlisted(self.file.quotas.as_ref(), self.state.definitions.quotas.as_ref())
-        {
+        let (Some(listed), Some(existing)) = (&self.file.quotas, &self.state.definitions.quotas)
+        else {
+            return;
+        };
+        for (entity, values) in existing.iter().filter(|(entity, _)| !listed.contains_key(entity)) {
+            if !self.covers(Section::Quotas, &client_names(entity)) {
+                continue;
+            }
             let removals = values.keys().map(|key| (key.clone(), None)).collect();
             let operation = Operation::SetQuota(entity.clone(), removals);
-            self.add(Action::Delete, ("quota", &name_of(entity), 0), Vec::new(), operation);
+            self.add(
+                Action::Delete,
+                (Section::Quotas, &quota_name(entity), 0),
+                Vec::new(),
+                operation,
+            );
         }
+    }
+
+    /// An ACL belongs to the owner of its resource, because that team decides who has access. An ACL
+    /// for the cluster or for all names belongs to the owner of its user.
+    fn owns_acl(&self, acl: &AclBinding) -> bool {
+        let (owners, name) = (&self.file.owners, acl.resource_name.as_str());
+        let user = acl.principal.strip_prefix("User:").unwrap_or_default();
+        let is_general = acl.resource_type == ResourceType::Cluster || name == WILDCARD;
+        let is_topic =
+            (acl.resource_type, acl.pattern_type) == (ResourceType::Topic, PatternType::Literal);
+        let of_topic = owners.listing(Section::Topics, name).filter(|_| is_topic);
+        let of_user = owners.listing(Section::Users, user).filter(|file| {
+            is_general || file.prefixes.is_empty() && owners.claiming(name).is_none()
+        });
+        of_topic
+            .or(of_user)
+            .is_some_and(|file| file.is_complete && file.sections.contains(&Section::Acls))
+            || self.covers(Section::Acls, &[if is_general { user } else { name }])
     }
 
     /// The brokers have ClusterAction. The caller changes ACLs, so it has Alter on the cluster or
@@ -156,11 +227,4 @@ fn rule(acl: &AclBinding) -> String {
     let prefix = if acl.pattern_type == PatternType::Prefixed { "with the prefix " } else { "" };
     let host = if host == WILDCARD { String::new() } else { format!(" from {host}") };
     format!("{permission} {operation} on {resource_type} {prefix}{resource_name}{host}")
-}
-
-fn name_of(entity: &ClientQuotaEntity) -> String {
-    let parts = entity.0.iter().rev();
-    let parts =
-        parts.map(|(kind, name)| format!("{kind}={}", name.as_deref().unwrap_or(DEFAULT_ENTITY)));
-    Vec::from_iter(parts).join(",")
 }

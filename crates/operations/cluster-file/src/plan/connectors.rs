@@ -3,10 +3,13 @@
 use inspection::connector_secrets::{contains_secret, is_secret_key};
 use security::HIDDEN;
 
-use super::{Action, Mode, Operation, Planner, transition, unlisted};
-use crate::definitions::Setting;
+use super::{Action, Mode, Operation, Planner, transition};
+use crate::definitions::{SecretSource, Setting};
+use crate::ownership::Section;
 
-const KIND: &str = "connector";
+const KIND: Section = Section::Connectors;
+/// The key with which `klamm connectors snapshot` sends a request to a connector.
+const SIGNALS: &str = "klamm.signals";
 
 impl Planner<'_> {
     /// A worker replaces the whole configuration, so the listed keys are merged into the others.
@@ -16,11 +19,32 @@ impl Planner<'_> {
             let current = existing.and_then(|connectors| connectors.get(name));
             let mut config = current.map(|current| current.config.clone()).unwrap_or_default();
             let mut details = Vec::new();
-            for (key, setting) in &wanted.config {
+            let subject = (KIND, name.as_str(), wanted.line);
+            let unlisted = config.iter().filter(|(key, setting)| {
+                !wanted.config.contains_key(*key) && *key != SIGNALS && setting.value().is_some()
+            });
+            let removed = self.removals(
+                subject,
+                unlisted.map(|(key, _)| key.clone()).collect(),
+                String::clone,
+            );
+            for (key, setting) in
+                wanted.config.iter().chain(removed.iter().map(|key| (key, &Setting::Null)))
+            {
                 let before = config.get(key).filter(|before| before.value().is_some());
                 let is_unchanged = match setting {
-                    // An existing secret is left alone, so its source need not be available.
-                    Setting::From(_) => before.is_some(),
+                    Setting::From(SecretSource::Read(Ok(secret))) => {
+                        before.and_then(Setting::value) == Some(secret.reveal())
+                    }
+                    // An existing secret is left alone if its source is not available.
+                    Setting::From(source) => {
+                        if let (SecretSource::Read(Err(reason)), Some(_)) = (source, before) {
+                            self.plan
+                                .not_compared
+                                .push(format!("{key} of the connector {name}: {reason}"));
+                        }
+                        before.is_some()
+                    }
                     _ => before.and_then(Setting::value) == setting.value(),
                 };
                 if !is_unchanged {
@@ -29,7 +53,6 @@ impl Planner<'_> {
                     config.retain(|other, it| other != key || !matches!(it, Setting::Null));
                 }
             }
-            let subject = (KIND, name.as_str(), wanted.line);
             match (current, config.get("connector.class").and_then(Setting::value)) {
                 (Some(_), _) if details.is_empty() || self.mode == Mode::CreateMissing => {}
                 (_, None) => self.refuse(subject, "its config needs connector.class"),
@@ -46,7 +69,7 @@ impl Planner<'_> {
 
     pub(super) fn prune_connectors(&mut self) {
         let existing = self.state.definitions.connectors.as_ref();
-        for (name, _) in unlisted(self.file.connectors.as_ref(), existing) {
+        for (name, _) in self.unlisted(KIND, self.file.connectors.as_ref(), existing) {
             self.add(Action::Delete, (KIND, name, 0), Vec::new(), Operation::DeleteConnector);
         }
     }

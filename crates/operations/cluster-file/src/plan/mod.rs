@@ -1,22 +1,27 @@
 //! The changes that make a cluster match a file: a pure function of the file and the state.
 //!
 //! Invariants:
-//! - What the file does not list stays, unless the mode is [`Mode::Prune`].
+//! - An object that no file lists stays, unless the mode is [`Mode::Prune`] and a file owns it.
+//! - A setting that its object's file does not list stays, unless that file has version 2.
 //! - Changes are in the order of execution. A connector follows the topics, ACLs and schemas that
 //!   it may need, and all deletions come last, in the opposite order.
 
 mod access;
 mod connectors;
 mod schemas;
+mod settings;
 mod topics;
 
 use std::collections::BTreeMap;
 use std::fmt;
 
-use client::admin::{AclBinding, ClientQuotaEntity, ConfigOp, NewTopic, QuotaOp, ScramMechanism};
+use client::admin::{
+    AclBinding, ClientQuotaEntity, ConfigOp, ConfigResource, NewTopic, QuotaOp, ScramMechanism,
+};
 use schema_formats::Level;
 
 use crate::definitions::{Mode, SecretSource, Setting};
+use crate::ownership::Section;
 use crate::{Definitions, State};
 
 pub(crate) use schemas::{Registration, Target};
@@ -26,8 +31,12 @@ pub struct Plan {
     pub changes: Vec<Change>,
     /// The reasons why the file cannot be applied.
     pub refusals: Vec<String>,
+    /// The differences in what the files own that the changes leave as they are.
+    pub drift: Vec<String>,
     /// The definitions that a pruning spares, each with the reason.
     pub notes: Vec<String>,
+    /// The secrets that may differ from the cluster's, each with the reason why that is unknown.
+    pub not_compared: Vec<String>,
 }
 
 #[derive(Debug)]
@@ -38,8 +47,8 @@ pub struct Change {
     pub name: String,
     pub details: Vec<String>,
     pub can_lose_records: bool,
-    /// The line of the definition in the file, or 0.
-    pub(crate) line: usize,
+    /// The start of an error about this change.
+    pub(crate) place: String,
     pub(crate) operation: Operation,
 }
 
@@ -54,7 +63,7 @@ pub enum Action {
 #[derive(Debug)]
 pub(crate) enum Operation {
     CreateTopic(NewTopic),
-    ConfigureTopic(Vec<ConfigOp>),
+    Configure(ConfigResource, Vec<ConfigOp>),
     AddPartitions(i32),
     DeleteTopic,
     CreateAcl(AclBinding),
@@ -75,6 +84,9 @@ pub(crate) enum Operation {
     DeleteConnector,
 }
 
+/// The section and the name of an object, and the line of its definition or 0.
+type Subject<'a> = (Section, &'a str, usize);
+
 /// The inputs of a plan, and the plan so far.
 struct Planner<'a> {
     file: &'a Definitions,
@@ -86,28 +98,37 @@ struct Planner<'a> {
 impl Plan {
     pub fn new(file: &Definitions, state: &State, mode: Mode) -> Self {
         let mut planner = Planner { file, state, mode, plan: Self::default() };
+        planner.plan_settings(Section::Defaults);
         planner.plan_topics();
+        planner.plan_settings(Section::Groups);
+        planner.plan_settings(Section::ClientMetrics);
         planner.plan_quotas();
         planner.plan_users();
         planner.plan_acls();
         planner.plan_schemas();
         planner.plan_connectors();
-        if mode == Mode::Prune {
-            planner.prune_connectors();
-            planner.prune_schemas();
-            planner.prune_topics();
-            planner.prune_quotas();
-            planner.prune_users();
-            planner.prune_acls();
+        if mode == Mode::CreateMissing {
+            return planner.plan;
         }
-        planner.plan
-    }
-}
-
-impl Change {
-    /// The start of an error about this change.
-    pub(crate) fn place(&self) -> String {
-        place(self.line, self.kind, &self.name)
+        let kept_count = planner.plan.changes.len();
+        planner.prune_connectors();
+        planner.prune_schemas();
+        planner.prune_settings(Section::ClientMetrics);
+        planner.prune_settings(Section::Groups);
+        planner.prune_topics();
+        planner.prune_quotas();
+        planner.prune_users();
+        planner.prune_acls();
+        let mut plan = planner.plan;
+        if mode == Mode::Update {
+            let deletions = plan.changes.split_off(kept_count).into_iter().map(|deletion| {
+                let named = Change { can_lose_records: false, ..deletion }.to_string();
+                format!("{} is not in the file; --prune deletes it", &named["- ".len()..])
+            });
+            plan.drift.extend(deletions);
+            plan.notes.clear();
+        }
+        plan
     }
 }
 
@@ -136,40 +157,77 @@ impl Action {
     }
 }
 
-impl Planner<'_> {
+impl<'a> Planner<'a> {
     fn add(
         &mut self,
         action: Action,
-        (kind, name, line): (&'static str, &str, usize),
+        subject: Subject<'_>,
         details: Vec<String>,
         operation: Operation,
     ) -> &mut Change {
-        let name = name.to_owned();
+        let (kind, name, place) = (subject.0.kind(), subject.1.to_owned(), self.place(subject));
         let change =
-            Change { action, kind, name, details, can_lose_records: false, line, operation };
+            Change { action, kind, name, details, can_lose_records: false, place, operation };
         self.plan.changes.push_mut(change)
     }
 
-    fn refuse(&mut self, (kind, name, line): (&str, &str, usize), reason: impl fmt::Display) {
-        self.plan.refusals.push(format!("{}: {reason}", place(line, kind, name)));
+    fn refuse(&mut self, subject: Subject<'_>, reason: impl fmt::Display) {
+        self.plan.refusals.push(format!("{}: {reason}", self.place(subject)));
     }
-}
 
-/// The names that the cluster has and the file lacks. There are none if the file lacks the section.
-fn unlisted<'a, K: Ord, T>(
-    listed: Option<&'a BTreeMap<K, T>>,
-    existing: Option<&'a BTreeMap<K, T>>,
-) -> impl Iterator<Item = (&'a K, &'a T)> {
-    let is_unlisted = move |name: &K| listed.is_some_and(|listed| !listed.contains_key(name));
-    existing.into_iter().flatten().filter(move |(name, _)| is_unlisted(name))
+    /// Decides about the settings that an object has and its file does not list. Returns those to
+    /// remove. A file of version 1 keeps them, and a pruning reports them with the text of `shown`.
+    fn removals<T>(
+        &mut self,
+        (section, name, _): Subject<'_>,
+        unlisted: Vec<T>,
+        shown: impl Fn(&T) -> String,
+    ) -> Vec<T> {
+        if self.is_complete(section, name) {
+            return unlisted;
+        }
+        if self.mode == Mode::Prune && !unlisted.is_empty() {
+            self.plan.drift.push(format!(
+                "{} {name} has {}, which the file does not list; only `version: 2` removes that",
+                section.kind(),
+                Vec::from_iter(unlisted.iter().map(shown)).join(", ")
+            ));
+        }
+        Vec::new()
+    }
+
+    /// Whether the settings that the file does not list for this object are removed.
+    fn is_complete(&self, section: Section, name: &str) -> bool {
+        self.mode != Mode::CreateMissing
+            && self.file.owners.listing(section, name).is_some_and(|file| file.is_complete)
+    }
+
+    /// Whether the files are responsible for an object that they do not list.
+    fn covers(&self, section: Section, names: &[&str]) -> bool {
+        self.file.owners.covers(section, names, self.mode == Mode::Prune)
+    }
+
+    /// Returns the objects that the cluster has and the files lack, as far as the files own them.
+    fn unlisted<T>(
+        &self,
+        section: Section,
+        listed: Option<&'a BTreeMap<String, T>>,
+        existing: Option<&'a BTreeMap<String, T>>,
+    ) -> Vec<(&'a String, &'a T)> {
+        let is_unlisted = |name: &str| listed.is_some_and(|listed| !listed.contains_key(name));
+        let existing = existing.into_iter().flatten();
+        existing.filter(|(name, _)| is_unlisted(name) && self.covers(section, &[name])).collect()
+    }
+
+    fn place(&self, (section, name, line): Subject<'_>) -> String {
+        let file = self.file.owners.listing(section, name).map(|file| format!("{}: ", file.name));
+        let line = if line == 0 { String::new() } else { format!("line {line}: ") };
+        format!("{}{line}{} {name}", file.unwrap_or_default(), section.kind())
+    }
 }
 
 /// A value before and after a change.
 fn transition(key: &str, before: Option<String>, after: Option<String>) -> String {
     let [before, after] = [before, after].map(|value| value.unwrap_or_else(|| "unset".to_owned()));
     format!("{key} {before} -> {after}")
-}
-
-fn place(line: usize, kind: &str, name: &str) -> String {
-    if line == 0 { format!("{kind} {name}") } else { format!("line {line}: {kind} {name}") }
 }

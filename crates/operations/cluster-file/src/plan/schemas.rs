@@ -12,10 +12,11 @@ use std::rc::Rc;
 use inspection::topic_owner::TopicOwner;
 use schema_formats::{Dependency, Format, Level, Schema};
 
-use super::{Action, Mode, Operation, Planner, transition, unlisted};
-use crate::definitions::{Reference, Subject, Version};
+use super::{Action, Mode, Operation, Planner, transition};
+use crate::definitions::{REGISTRY, Reference, Subject, Version};
+use crate::ownership::Section;
 
-const KIND: &str = "subject";
+const KIND: Section = Section::Schemas;
 /// A longer chain of references is taken for a cycle.
 const DEPTH_MAX: usize = 100;
 
@@ -66,15 +67,19 @@ impl<'a> Planner<'a> {
             let details = vec![level_transition(now, level)];
             self.add(
                 Action::Update,
-                ("schema", "registry", 0),
+                (Section::SchemaCompatibility, REGISTRY, 0),
                 details,
                 Operation::SetDefaultCompatibility(level),
             );
         }
-        for (name, _) in self.file.schemas.iter().flatten() {
+        for (name, wanted) in self.file.schemas.iter().flatten() {
             let current = self.registered(name);
             let now = current.and_then(|subject| subject.compatibility);
             let level = self.own_level(name);
+            let unlisted = Vec::from_iter(level.filter(|_| wanted.compatibility.is_none()));
+            self.removals((KIND, name, 0), unlisted, |level| {
+                format!("compatibility {}", level.name())
+            });
             if level != now && (current.is_none() || self.mode != Mode::CreateMissing) {
                 let [before, after] = [now, level].map(|it| it.map(|it| it.name().to_owned()));
                 let details = vec![transition("compatibility", before, after)];
@@ -108,8 +113,11 @@ impl<'a> Planner<'a> {
                 .and_then(TopicOwner::of)
                 .is_some()
         };
-        let (of_streams, mut pending): (BTreeSet<&String>, BTreeSet<&String>) =
-            unlisted(listed, existing).map(|(name, _)| name).partition(|it| is_of_streams(it));
+        let (of_streams, mut pending): (BTreeSet<&String>, BTreeSet<&String>) = self
+            .unlisted(KIND, listed, existing)
+            .into_iter()
+            .map(|(name, _)| name)
+            .partition(|it| is_of_streams(it));
         let mut deleted = BTreeSet::new();
         loop {
             let remaining = listed.into_iter().chain(existing).flatten();
@@ -146,7 +154,9 @@ impl<'a> Planner<'a> {
             *level == Level::None && listed.versions.iter().any(|it| it.is_unchecked)
         };
         let current = self.registered(subject).and_then(|current| current.compatibility);
-        listed.compatibility.or(current.filter(|level| !is_left_over(level)))
+        listed
+            .compatibility
+            .or(current.filter(|level| !is_left_over(level) && !self.is_complete(KIND, subject)))
     }
 
     /// Parses a version once. For a listed version that the registry lacks, this adds the change.

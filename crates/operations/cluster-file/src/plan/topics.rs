@@ -2,18 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use client::admin::{ConfigOp, NewTopic};
-use config::{Value, topic_keys};
+use client::admin::NewTopic;
 use inspection::topic_owner::TopicOwner;
-use inspection::topic_settings::{inherited_value, may_lose_records, with_units};
+use inspection::topic_settings::{lacks_unit, with_units};
 use protocol::Collect;
-use protocol::nearest::nearest;
-use terminal::measures::count_of;
 
-use super::{Action, Mode, Operation, Planner, transition, unlisted};
+use super::{Action, Mode, Operation, Planner};
 use crate::definitions::Topic;
+use crate::ownership::Section;
 
-const KIND: &str = "topic";
+const KIND: Section = Section::Topics;
 
 impl Planner<'_> {
     pub(super) fn plan_topics(&mut self) {
@@ -21,7 +19,7 @@ impl Planner<'_> {
         // A controller compares a new name only with the topics that existed before the request.
         let mut new_names = BTreeMap::new();
         for (name, wanted) in self.file.topics.iter().flatten() {
-            self.check_keys(name, wanted);
+            self.check_keys((KIND, name, wanted.line), &wanted.config);
             match existing.and_then(|topics| topics.get(name)) {
                 None => match new_names.insert(name.replace('.', "_"), name) {
                     Some(other) => self.refuse(
@@ -32,7 +30,7 @@ impl Planner<'_> {
                 },
                 Some(_) if self.mode == Mode::CreateMissing => {}
                 Some(current) => {
-                    self.configure_topic(name, wanted, current);
+                    self.configure((KIND, name, wanted.line), &wanted.config, &current.config);
                     self.resize_topic(name, wanted, current);
                 }
             }
@@ -40,30 +38,24 @@ impl Planner<'_> {
     }
 
     pub(super) fn prune_topics(&mut self) {
-        let mut spared_count = 0;
-        for (name, _) in unlisted(self.file.topics.as_ref(), self.state.definitions.topics.as_ref())
-        {
-            if self.state.owners.contains_key(name) {
-                spared_count += 1;
-            } else {
-                let change =
-                    self.add(Action::Delete, (KIND, name, 0), Vec::new(), Operation::DeleteTopic);
-                change.can_lose_records = true;
-            }
-        }
-        if spared_count > 0 {
-            let topics = count_of(spared_count, KIND);
-            self.plan.notes.push(format!("{topics} of the platform or of Streams applications"));
-        }
-    }
-
-    /// A broker may know keys that Klamm does not, so only a likely typing error is refused here.
-    fn check_keys(&mut self, name: &str, wanted: &Topic) {
-        let known = || topic_keys().iter().map(|key| key.name);
-        for key in wanted.config.keys().filter(|key| known().all(|name| name != *key)) {
-            if let Some(similar) = nearest(key, known()) {
-                let reason = format!("unknown setting {key}; did you mean {similar}?");
-                self.refuse((KIND, name, wanted.line), reason);
+        let existing = self.state.definitions.topics.as_ref();
+        for (name, _) in self.unlisted(KIND, self.file.topics.as_ref(), existing) {
+            match self.state.owners.get(name) {
+                Some(TopicOwner::Brokers) => {}
+                Some(owner) => {
+                    self.plan
+                        .notes
+                        .push(format!("the topic {name}, which seems to have {}", owner.content()));
+                }
+                None => {
+                    let change = self.add(
+                        Action::Delete,
+                        (KIND, name, 0),
+                        Vec::new(),
+                        Operation::DeleteTopic,
+                    );
+                    change.can_lose_records = true;
+                }
             }
         }
     }
@@ -83,42 +75,15 @@ impl Planner<'_> {
         details.extend(wanted.replicas.map(|count| format!("replicas {count}")));
         details
             .extend(topic.configs.iter().map(|(key, it)| format!("{key} {}", with_units(key, it))));
-        self.add(Action::Create, (KIND, name, wanted.line), details, Operation::CreateTopic(topic));
-    }
-
-    fn configure_topic(&mut self, name: &str, wanted: &Topic, current: &Topic) {
-        let entries = self.state.topic_settings.get(name).map_or(&[][..], Vec::as_slice);
-        let (mut operations, mut details, mut can_lose_records) = (Vec::new(), Vec::new(), false);
-        for (key, value) in &wanted.config {
-            let own = current.config.get(key).and_then(Option::as_deref);
-            if is_same(key, own, value.as_deref()) {
-                continue;
-            }
-            let entry = entries.iter().find(|entry| entry.name == *key);
-            let before = entry.and_then(|entry| entry.value.as_deref());
-            let after = value.clone().or_else(|| inherited_value(entry?));
-            can_lose_records |= may_lose_records(key, before, after.as_deref());
-            let shown = |value: Option<&str>, is_default: bool| {
-                Some(format!(
-                    "{}{}",
-                    with_units(key, value?),
-                    if is_default { " (default)" } else { "" }
-                ))
-            };
-            details.push(transition(
-                key,
-                shown(before, own.is_none()),
-                shown(after.as_deref(), value.is_none()),
-            ));
-            operations.push(
-                value.as_ref().map_or_else(|| ConfigOp::delete(key), |it| ConfigOp::set(key, it)),
-            );
-        }
-        if !operations.is_empty() {
-            let operation = Operation::ConfigureTopic(operations);
-            let change = self.add(Action::Update, (KIND, name, wanted.line), details, operation);
-            change.can_lose_records = can_lose_records;
-        }
+        let loses_records = topic.configs.iter().any(|(key, value)| lacks_unit(key, value));
+        let change = self.add(
+            Action::Create,
+            (KIND, name, wanted.line),
+            details,
+            Operation::CreateTopic(topic),
+        );
+        change.can_lose_records = loses_records;
+        change.details.extend(loses_records.then(|| "the retention is in milliseconds".to_owned()));
     }
 
     fn resize_topic(&mut self, name: &str, wanted: &Topic, current: &Topic) {
@@ -155,12 +120,4 @@ impl Planner<'_> {
             self.refuse(subject, reason);
         }
     }
-}
-
-/// Compares values by their meaning, because a broker returns `0.5` for `0.50`.
-fn is_same(name: &str, one: Option<&str>, other: Option<&str>) -> bool {
-    let parse = |text: Option<&str>| {
-        Value::parse(topic_keys().iter().find(|it| it.name == name)?, text?).ok()
-    };
-    one == other || parse(one).zip(parse(other)).is_some_and(|(one, other)| one == other)
 }

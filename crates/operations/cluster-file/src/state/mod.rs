@@ -2,7 +2,8 @@
 //!
 //! Invariant: a section that cannot be read is an error, so a plan never mistakes it for empty.
 
-pub(crate) mod services;
+mod services;
+mod settings;
 mod topics;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -16,6 +17,8 @@ use protocol::Collect;
 use security::jaas::LoginContext;
 
 use crate::definitions::{Definitions, SecretSource, User};
+use crate::ownership::Section;
+use crate::settings::SECTIONS;
 use crate::{Connection, Mode};
 
 /// The facts about a cluster that a plan needs.
@@ -24,7 +27,11 @@ pub struct State {
     pub(crate) definitions: Definitions,
     /// The effective settings of the topics for which the file lists settings.
     pub(crate) topic_settings: BTreeMap<String, Vec<ConfigEntry>>,
-    /// The topics that the platform and Streams applications manage themselves.
+    /// The effective settings of one broker, if the defaults have been read.
+    pub(crate) broker_settings: Vec<ConfigEntry>,
+    /// Sentences about what the cluster has and an export lacks.
+    pub(crate) omissions: Vec<String>,
+    /// The topics that the platform and Streams applications seem to manage themselves.
     pub(crate) owners: BTreeMap<String, TopicOwner>,
     /// The name with which this client has logged in, if its settings tell.
     pub(crate) caller: Option<String>,
@@ -42,7 +49,13 @@ impl State {
     /// When a request fails or is not allowed.
     pub async fn of_all(connection: &Connection) -> Result<Self> {
         let (admin, mut state) = (&connection.admin, Self::default());
-        topics::read(admin, &mut state, None, true).await.context("read the topics")?;
+        topics::read(admin, &mut state, None).await.context("read the topics")?;
+        for (key, section) in SECTIONS {
+            let reading = settings::read(admin, &mut state, (section, BTreeSet::new()), true);
+            reading.await.with_context(|| format!("read the {key}"))?;
+        }
+        let noting = settings::note_settings_of_brokers(admin, &mut state);
+        noting.await.context("read the settings of the brokers")?;
         let all = &mut state.definitions;
         all.acls = acls(admin).await?;
         all.users = Some(users(admin).await?);
@@ -62,12 +75,22 @@ impl State {
     /// # Errors
     /// When a request fails or is not allowed, or the file needs a service that is not known.
     pub async fn for_file(connection: &Connection, file: &Definitions, mode: Mode) -> Result<Self> {
-        let (admin, prunes) = (&connection.admin, mode == Mode::Prune);
+        let has_prefixes = file.owners.files().iter().any(|file| !file.prefixes.is_empty());
+        let (admin, prunes) =
+            (&connection.admin, mode == Mode::Prune || mode == Mode::Update && has_prefixes);
         let mut state = Self { caller: caller(admin), ..Self::default() };
-        if let Some(listed) = &file.topics {
-            topics::read(admin, &mut state, Some(listed), prunes)
-                .await
-                .context("read the topics")?;
+        if file.topics.is_some() || file.settings.contains_key(&Section::Defaults) {
+            topics::read(admin, &mut state, Some((file, mode))).await.context("read the topics")?;
+        }
+        for (key, section) in SECTIONS {
+            let Some(listed) = file.settings.get(&section) else { continue };
+            let reading = settings::read(
+                admin,
+                &mut state,
+                (section, listed.keys().cloned().collect_set()),
+                prunes,
+            );
+            reading.await.with_context(|| format!("read the {key}"))?;
         }
         if prunes && file.users.is_some() {
             state.read_platform_logins(admin).await.context("read the platform's logins")?;
@@ -94,6 +117,11 @@ impl State {
             all.connectors = Some(reading.await.context("read the connectors")?);
         }
         Ok(state)
+    }
+
+    /// Whether the cluster has a topic that may hold records of its users.
+    pub(crate) fn has_topics(&self) -> bool {
+        self.definitions.topic_names().any(|name| !TopicOwner::is_certainly_platform(name))
     }
 
     async fn read_platform_logins(&mut self, admin: &Admin) -> Result<()> {
@@ -128,11 +156,7 @@ async fn users(admin: &Admin) -> Result<BTreeMap<String, User>> {
         let user = User {
             line: 0,
             mechanisms: credentials.iter().map(|credential| credential.mechanism).collect_set(),
-            iterations: credentials
-                .iter()
-                .map(|credential| credential.iterations)
-                .max()
-                .unwrap_or(0),
+            iterations: credentials.iter().map(|credential| credential.iterations).max(),
             password: SecretSource::Variable(String::new()),
         };
         users.insert(name, user);

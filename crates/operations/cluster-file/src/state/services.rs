@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Context, Result};
 use client::probe::join_all;
-use inspection::connector_secrets::{contains_secret, is_credential_key};
+use inspection::connector_secrets::{Declaration, may_be_secret};
 use protocol::Collect;
 use rest::path_segment;
 use schema_formats::{Format, Level};
@@ -61,17 +61,26 @@ pub(super) async fn connectors(worker: &RestApi) -> Result<BTreeMap<String, Conn
     let listed = listed
         .as_object()
         .with_context(|| format!("{} is not a Connect worker", worker.shown_url()))?;
-    let (mut connectors, mut passwords_by_class) = (BTreeMap::new(), BTreeMap::new());
+    let (mut connectors, mut keys_by_class) = (BTreeMap::new(), BTreeMap::new());
     for (name, expanded) in listed {
         let config = expanded["info"]["config"].as_object();
         let config =
             config.with_context(|| format!("the worker has no configuration of {name}"))?;
         let class = config.get("connector.class").and_then(Value::as_str).unwrap_or_default();
-        if !passwords_by_class.contains_key(class) {
-            passwords_by_class.insert(class, password_keys(worker, class).await);
+        if !keys_by_class.contains_key(class) {
+            keys_by_class.insert(class, declared_keys(worker, class).await);
         }
         let config = config.iter().filter(|(key, _)| *key != "name").map(|(key, value)| {
-            (key.clone(), setting(key, value.as_str(), passwords_by_class[class].contains(key)))
+            let declaration =
+                keys_by_class[class].get(key).copied().unwrap_or(Declaration::Unknown);
+            let setting = match value.as_str() {
+                None => Setting::Null,
+                Some(value) if may_be_secret(key, value, declaration) => {
+                    Setting::Hidden(Secret::new(value))
+                }
+                Some(value) => Setting::Text(value.to_owned()),
+            };
+            (key.clone(), setting)
         });
         connectors.insert(name.clone(), Connector { line: 0, config: config.collect_map() });
     }
@@ -119,23 +128,19 @@ fn level(config: &Value) -> Option<Level> {
     config["compatibilityLevel"].as_str().and_then(Level::from_name)
 }
 
-/// The keys that a connector declares as passwords. Workers before Kafka 3.2 do not tell.
-async fn password_keys(worker: &RestApi, class: &str) -> BTreeSet<String> {
+/// The keys that a connector declares. Workers before Kafka 3.2 do not tell.
+async fn declared_keys(worker: &RestApi, class: &str) -> BTreeMap<String, Declaration> {
     let declared = worker.get(&format!("/connector-plugins/{}/config", path_segment(class))).await;
     let declared = declared.unwrap_or_default();
-    let passwords = elements(&declared).iter().filter(|key| key["type"] == "PASSWORD");
-    passwords.filter_map(|key| Some(key["name"].as_str()?.to_owned())).collect_set()
-}
-
-pub(crate) fn setting(key: &str, value: Option<&str>, is_password: bool) -> Setting {
-    let Some(value) = value else { return Setting::Null };
-    // The worker resolves a reference such as `${file:/run/secrets/db:password}` itself.
-    let is_reference = value.starts_with("${") && value.find('}') == Some(value.len() - 1);
-    let is_harmless = is_reference || matches!(value, "" | "true" | "false");
-    match !is_harmless && (is_password || is_credential_key(key) || contains_secret(value)) {
-        true => Setting::Hidden(Secret::new(value)),
-        false => Setting::Text(value.to_owned()),
-    }
+    let keys = elements(&declared).iter().filter_map(|key| {
+        let declaration = match key["type"].as_str()? {
+            "PASSWORD" => Declaration::Password,
+            "STRING" | "LIST" => Declaration::Text,
+            _ => Declaration::Other,
+        };
+        Some((key["name"].as_str()?.to_owned(), declaration))
+    });
+    keys.collect_map()
 }
 
 fn elements(value: &Value) -> &[Value] {

@@ -1,73 +1,79 @@
-//! Reads the topics of a cluster with their settings, and finds those that the platform manages.
+//! Reads the topics of a cluster with their settings, and finds those that a pruning must spare.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
-use client::admin::{ConfigEntry, ConfigResource, ConfigSource};
+use client::admin::ConfigEntry;
 use client::consumer::SeekTo;
 use client::{Admin, Consumer, ErrorCode, Properties, TopicPartition};
 use inspection::TOOL_TIMEOUT;
-use inspection::topic_owner::{TopicOwner, is_of_application};
+use inspection::topic_owner::TopicOwner;
 use inspection::topic_settings::add_inherited_retention;
 use protocol::Collect;
 use tokio::time::Instant;
 
 use super::State;
+use super::settings::describe;
 use crate::definitions::Topic;
+use crate::ownership::Section;
+use crate::{Definitions, Mode, settings};
 
-const TOPICS_PER_REQUEST: usize = 1000;
 const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
-/// Fills in the topics of `state`. `listed` are the topics of a file, or none for an export. Only
-/// an export and a pruning need the settings and the owners of the other topics.
+/// Fills in the topics of `state`. `file` is none for an export, which needs all settings.
 pub(super) async fn read(
     admin: &Admin,
     state: &mut State,
-    listed: Option<&BTreeMap<String, Topic>>,
-    needs_others: bool,
+    file: Option<(&Definitions, Mode)>,
 ) -> Result<()> {
     let mut topics = partitions(admin).await?;
     state.owners =
         topics.keys().filter_map(|it| Some((it.clone(), TopicOwner::of(it)?))).collect_map();
-    // A user's topic may end with `-changelog` too, and an export must not leave that topic out.
-    if listed.is_none() && state.owners.values().any(|owner| *owner == TopicOwner::Streams) {
-        let groups = admin.list_groups(&[], &[]).await.context("list the groups")?;
-        state.owners.retain(|topic, owner| {
-            *owner != TopicOwner::Streams
-                || groups.iter().any(|it| is_of_application(&it.group_id, topic))
-        });
-    }
-    let listed = |name: &str| listed.and_then(|listed| listed.get(name));
-    // A key that returns to its default needs the synonyms, which triple the size of a response.
-    let (mut plain, mut with_synonyms) = (Vec::new(), Vec::new());
-    for name in topics.keys() {
-        match listed(name).map(|topic| &topic.config) {
-            Some(config) if config.values().any(Option::is_none) => with_synonyms.push(name),
-            Some(config) if !config.is_empty() => plain.push(name),
-            None if needs_others && !state.owners.contains_key(name) => plain.push(name),
-            _ => {}
+    let listed = |name: &str| file?.0.topics.as_ref()?.get(name);
+    let may_be_pruned = |name: &str| {
+        let is_owned = |(file, mode): (&Definitions, Mode)| {
+            mode != Mode::CreateMissing
+                && file.owners.covers(Section::Topics, &[name], mode == Mode::Prune)
+        };
+        listed(name).is_none() && !state.owners.contains_key(name) && file.is_some_and(is_owned)
+    };
+    let needs_settings = |name: &&String| match (file, listed(name)) {
+        (None, _) => state.owners.get(*name) != Some(&TopicOwner::Brokers),
+        (Some((file, mode)), Some(topic)) => {
+            let is_complete =
+                file.owners.listing(Section::Topics, name).is_some_and(|it| it.is_complete);
+            is_complete || mode == Mode::Prune || !topic.config.is_empty()
         }
-    }
-    state.topic_settings = settings(admin, &plain, false).await?;
-    let mut inheriting = settings(admin, &with_synonyms, true).await?;
+        (_, None) => may_be_pruned(name),
+    };
+    let names = Vec::from_iter(topics.keys().filter(needs_settings));
+    let mut described = describe(admin, Section::Topics, &names, false).await?;
+    // A key that returns to its default needs the synonyms, which triple the size of a response.
+    let resetting = described.iter().filter(|(name, entries)| {
+        listed(name).is_some_and(|wanted| {
+            let own = settings::own(entries, Section::Topics);
+            own.keys().any(|key| wanted.config.get(key).is_none_or(Option::is_none))
+        })
+    });
+    let resetting = Vec::from_iter(resetting.map(|(name, _)| name));
+    let mut inheriting = describe(admin, Section::Topics, &resetting, true).await?;
     add_inherited_retention(admin, inheriting.values_mut().flatten()).await;
-    state.topic_settings.extend(inheriting);
+    described.extend(inheriting);
     let mut compacted = Vec::new();
-    for (name, entries) in &state.topic_settings {
+    for (name, entries) in &described {
         let topic = topics.get_mut(name).context("a broker has described an unknown topic")?;
-        let own = entries.iter().filter(|entry| entry.source == ConfigSource::DynamicTopic);
-        topic.config = own.map(|entry| (entry.name.clone(), entry.value.clone())).collect_map();
+        topic.config = settings::own(entries, Section::Topics);
         let is_compacted = |it: &ConfigEntry| {
             it.name == "cleanup.policy" && it.value.as_deref() == Some("compact")
         };
-        if listed(name).is_none() && entries.iter().any(is_compacted) {
+        if may_be_pruned(name) && entries.iter().any(is_compacted) {
             compacted
                 .extend((0..topic.partitions.unwrap_or(0)).map(|it| TopicPartition::new(name, it)));
         }
     }
     state.owners.extend(owners_by_content(admin, compacted).await?);
-    state.definitions.topics = Some(topics);
+    (state.definitions.topics, state.topic_settings) = (Some(topics), described);
     Ok(())
 }
 
@@ -89,27 +95,6 @@ async fn partitions(admin: &Admin) -> Result<BTreeMap<String, Topic>> {
     Ok(topics.collect_map())
 }
 
-async fn settings(
-    admin: &Admin,
-    names: &[&String],
-    with_synonyms: bool,
-) -> Result<BTreeMap<String, Vec<ConfigEntry>>> {
-    let mut settings = BTreeMap::new();
-    for batch in names.chunks(TOPICS_PER_REQUEST) {
-        let resources = Vec::from_iter(batch.iter().map(|name| ConfigResource::topic(*name)));
-        for (ConfigResource { name, .. }, entries) in
-            admin.describe_configs(&resources, with_synonyms).await
-        {
-            match entries {
-                // This broker has not learned of a new topic yet, so its settings count as unknown.
-                Err(error) if error.code() == Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) => {}
-                entries => _ = settings.insert(name.clone(), entries.context(name)?),
-            }
-        }
-    }
-    Ok(settings)
-}
-
 /// A registry or a worker may keep its state in a compacted topic of any name. The key of the first
 /// record tells. A topic that this client may not read keeps the owner that its name suggests.
 async fn owners_by_content(
@@ -121,7 +106,9 @@ async fn owners_by_content(
         return Ok(owners);
     }
     let properties = [
-        ("max.partition.fetch.bytes", "4096"),
+        // A response has only one batch that exceeds this limit, so the limit fits most batches.
+        ("max.partition.fetch.bytes", "65536"),
+        ("fetch.max.bytes", "4194304"),
         ("auto.offset.reset", "earliest"),
         // An open transaction must not make a topic look empty.
         ("isolation.level", "read_uncommitted"),
@@ -130,7 +117,7 @@ async fn owners_by_content(
     let ends = consumer.end_offsets(&pending).await?;
     consumer.assign(pending.iter().cloned())?;
     pending.iter().try_for_each(|partition| consumer.seek(partition, SeekTo::Beginning))?;
-    let deadline = Instant::now() + TOOL_TIMEOUT;
+    let mut deadline = Instant::now() + TOOL_TIMEOUT;
     while let Some(first) = pending.first() {
         ensure!(
             Instant::now() < deadline,
@@ -158,6 +145,9 @@ async fn owners_by_content(
         let done =
             Vec::from_iter(pending.extract_if(.., |it| decided.contains(&it.topic) || is_read(it)));
         consumer.pause(&done)?;
+        if !done.is_empty() {
+            deadline = Instant::now() + TOOL_TIMEOUT;
+        }
     }
     Ok(owners)
 }
