@@ -226,16 +226,17 @@ fn lookup<T: Clone + Send + Sync + 'static>(
         return Ok(Box::new(|| None));
     }
     let (servers, tls) = (target.servers().to_owned(), given.tls);
-    // The client is reused, because a registry's client has a cache. The client also stays in use
-    // while the brokers restart.
+    // The client is reused, because a registry's client has a cache. It also stays in use while
+    // the service or the brokers are stopped, so that pages report an error and not an absence.
     let last = Mutex::new(None::<(String, T)>);
     let find = move || {
         let mut last = lock(&last);
-        let Some(broker) = local::broker(&servers) else {
+        let running = local::broker(&servers).and_then(|broker| {
+            if service == Service::Connect { broker.worker_url } else { broker.registry_url }
+        });
+        let Some(url) = running else {
             return last.as_ref().map(|(_, opened)| opened.clone());
         };
-        let url =
-            if service == Service::Connect { broker.worker_url } else { broker.registry_url }?;
         if last.as_ref().is_none_or(|(known, _)| *known != url) {
             tracing::info!("using the {} at {url}", service.name());
             let given = Given { tls: tls.clone(), ..Given::default() };

@@ -28,6 +28,7 @@ mod json;
 mod lag;
 mod records;
 mod replica_map;
+mod schema_text;
 mod settings;
 mod timeline;
 

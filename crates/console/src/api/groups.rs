@@ -9,6 +9,7 @@ use client::admin::{GroupType, MemberDescription, Rebalance};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use crate::cluster::Gap;
 use crate::error::Result;
 use crate::groups::{Group, PartitionRow, Window};
 use crate::http::Caller;
@@ -71,7 +72,11 @@ pub(super) async fn list(
     });
     let page = page.map(|(group, lag)| group_row(&caller, group, lag));
     let command = caller.settings.command("consumer-groups", &["--describe", "--all-groups"]);
-    Ok(Json(json!(page.with_gaps(polled.gaps.clone()).with_command(command))))
+    let details = caller.monitor.subscribe().borrow().details.clone();
+    let isolated = details.iter().flat_map(|details| details.brokers_without_controller());
+    let reason = "there is no active controller, so groups may be missing or out of date";
+    let gaps = isolated.map(|id| Gap::new(id, reason)).chain(polled.gaps.iter().cloned());
+    Ok(Json(json!(page.with_gaps(gaps.collect()).with_command(command))))
 }
 
 pub(super) async fn describe(

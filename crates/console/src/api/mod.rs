@@ -53,6 +53,7 @@ pub(crate) fn routes() -> Vec<Route> {
         Route::get("/api/schema", Class::View, schemas::describe),
         Route::post("/api/records/search", Class::Records, records::search),
         Route::get("/api/records/follow", Class::Records, records::follow),
+        Route::get("/api/records/count", Class::Records, records::count),
         Route::get("/api/records/export", Class::Records, records::export),
         Route::post("/api/records/produce", Class::RecordsChange, upload),
         Route::get("/api/record", Class::Records, records::describe),

@@ -16,6 +16,7 @@ use serde::Deserialize;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::http::events::{self, Sink};
+use crate::json::Long;
 use crate::records::{Details, Entry, Export, Follow, Format, Reader, Search, Selection, Source};
 
 /// The place of one record.
@@ -67,17 +68,33 @@ pub(super) async fn search(
     })
 }
 
-/// Sends the event `command`, then `update`. No record written after the first update is missed.
+/// Sends the events `command` and `cursor`, then `update`. No record written after the first update
+/// is missed.
 pub(super) async fn follow(caller: Caller, Query(mut selection): Query<Selection>) -> Response {
     selection.subjects = caller.subjects().map(Arc::new);
     events::stream(|sink| async move {
         let reader = open(&caller, &selection, true, &sink).await?;
         let mut follow = Follow::start(reader, &selection).await?;
+        let mut cursor = None;
         loop {
+            // The cursor changes only when the topic gets more partitions.
+            let previous = std::mem::replace(&mut cursor, follow.cursor()?);
+            if cursor != previous {
+                sink.send("cursor", &cursor).await?;
+            }
             sink.send("update", &follow.report()).await?;
             follow = follow.step().await?;
         }
     })
+}
+
+/// Counts the offsets that an export would read.
+pub(super) async fn count(
+    caller: Caller,
+    Query(selection): Query<Selection>,
+) -> Result<Json<Long>> {
+    let reader = Reader::open(&caller.clients.admin, &selection.topic).await?;
+    Ok(Json(Long(Export::start(reader, &selection, Format::Csv).await?.offset_count())))
 }
 
 pub(super) async fn export(

@@ -1,24 +1,18 @@
 //! The subjects of the schema registry, and a version with its changes.
 
-use std::time::Duration;
-
 use axum::Json;
 use axum::extract::Query;
 use client::admin::AclOperation;
 use rest::path_segment;
-use schema::formats::indented;
-use schema::{Format, Registry};
+use schema::Registry;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use similar::TextDiff;
 use terminal::words::quote;
 
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 use crate::http::list::{ListQuery, Page};
-
-/// After this time, the rest of a diff is not minimal.
-const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
+use crate::schema_text::{format_of, signed_lines, text_of};
 
 #[derive(Serialize)]
 pub(super) struct Subject {
@@ -45,7 +39,6 @@ pub(super) async fn list(
     Ok(Json(page.with_command("klamm schemas list".to_owned())))
 }
 
-/// Each line has a sign: `+` if the base lacks it, `-` if only the base has it, or a blank.
 pub(super) async fn describe(
     caller: Caller,
     Query(query): Query<VersionQuery>,
@@ -63,8 +56,6 @@ pub(super) async fn describe(
         None => text.clone(),
     };
     let config = registry.get(&format!("/config/{subject}?defaultToGlobal=true")).await;
-    let diff = TextDiff::configure().timeout(DIFF_TIMEOUT).diff_lines(&base_text, &text);
-    let lines = diff.iter_all_changes().map(|it| (it.tag().to_string(), it.value().trim_end()));
     let name = quote(&query.subject);
     Ok(Json(json!({
         "versions": versions,
@@ -74,7 +65,7 @@ pub(super) async fn describe(
         "format": format_of(&shown).name(),
         "references": shown["references"].as_array().cloned().unwrap_or_default(),
         "compatibility": config.ok().flatten().map(|it| it["compatibilityLevel"].clone()),
-        "lines": Vec::from_iter(lines),
+        "lines": signed_lines(&base_text, &text),
         "command": match base {
             Some(base) => format!("klamm schemas diff {name} {base} {number}"),
             None => format!("klamm schemas get {name} {number}"),
@@ -87,12 +78,4 @@ async fn get<T: serde::de::DeserializeOwned>(registry: &Registry, path: &str) ->
     serde_json::from_value(registry.get(path).await?.ok_or_else(missing)?).map_err(|error| {
         ApiError::unavailable(format!("read the schema registry's response: {error}"))
     })
-}
-
-fn format_of(version: &Value) -> Format {
-    version["schemaType"].as_str().and_then(Format::from_name).unwrap_or_default()
-}
-
-fn text_of(version: &Value) -> String {
-    indented(format_of(version), version["schema"].as_str().unwrap_or_default())
 }

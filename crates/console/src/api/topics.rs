@@ -26,7 +26,7 @@ pub(super) async fn list(caller: Caller, Query(list): Query<ListQuery>) -> Resul
         "partitions" => a.partition_count.cmp(&b.partition_count),
         "replication" => a.replication_factor.cmp(&b.replication_factor),
         "records" => a.record_count.cmp(&b.record_count),
-        "size" => a.size_bytes.cmp(&b.size_bytes),
+        "size" => a.size_bytes.max(a.remote_bytes).cmp(&b.size_bytes.max(b.remote_bytes)),
         "rate" => rate(a).total_cmp(&rate(b)),
         _ => (a.health, a.content.is_some()).cmp(&(b.health, b.content.is_some())),
     });

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use client::Error;
 use client::admin::{ConfigEntry, ConfigOp, ConfigResource, ConfigSource};
-use inspection::topic_settings::may_lose_records;
+use inspection::topic_settings::{may_lose_records, without_units};
 use protocol::generated::IncrementalAlterConfigsRequest;
 use protocol::generated::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
@@ -67,7 +67,9 @@ pub(super) async fn edit(caller: &Caller, Edit { resource, values }: Edit) -> Re
     for (name, value) in values {
         let current = entries.iter().find(|entry| entry.name == name).cloned();
         if value.is_some() || current.as_ref().is_some_and(|entry| entry.source == own_source) {
-            edits.push(KeyEdit { name, current, value: value.map(|value| value.0) });
+            let value = value.map(|value| without_units(&name, value.0.reveal())).transpose();
+            let value = value.map_err(ApiError::bad_request)?.map(Secret::new);
+            edits.push(KeyEdit { name, current, value });
         }
     }
     if edits.is_empty() {

@@ -23,6 +23,8 @@ pub(crate) struct Plan {
 pub(crate) struct Preview {
     pub(super) title: String,
     pub(super) rows: Vec<Difference>,
+    /// The signed lines of a changed text, which the page shows in place of the rows.
+    pub(super) diff: Option<Vec<(String, String)>>,
     /// They may contain figures that keep changing, so the fingerprint does not cover them.
     pub(super) warnings: Vec<String>,
     /// The name to type, if the change is destructive.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 
 use client::Error;
 use client::admin::{ClientQuotaEntity, QuotaMatch, QuotaOp};
+use inspection::topic_settings::without_units;
 use protocol::generated::AlterClientQuotasRequest;
 use protocol::generated::alter_client_quotas_request::{EntityData, EntryData, OpData};
 use serde::Deserialize;
@@ -93,8 +94,10 @@ fn operations(
     let mut operations = Vec::new();
     for (key, text) in values {
         let invalid = || ApiError::bad_request(format!("{key} must be a number above 0"));
-        let parse =
-            |text: String| text.parse::<f64>().ok().filter(|it| it.is_finite() && *it > 0.0);
+        let parse = |text: String| {
+            let number = without_units(&key, &text).ok()?.trim().parse::<f64>().ok();
+            number.filter(|it| it.is_finite() && *it > 0.0)
+        };
         let value = text.map(|text| parse(text).ok_or_else(invalid)).transpose()?;
         if value != current.get(&key).copied() {
             operations.push((key, value));

@@ -4,7 +4,7 @@
 
 use client::admin::AclOperation;
 use rest::{Method, path_segment};
-use schema::formats::{Level, indented};
+use schema::formats::{Level, Schema, indented};
 use schema::{Format, Registry};
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -13,6 +13,7 @@ use terminal::words::quote;
 use super::plan::{Difference, Plan, Preview};
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
+use crate::schema_text::{format_of, signed_lines};
 
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -33,7 +34,11 @@ pub(super) async fn register(caller: &Caller, registration: Registration) -> Res
         Format::from_name(&format).ok_or_else(|| ApiError::bad_request("unknown format"))?;
     let known = references.iter().map(schema::Reference::of_json).collect::<Option<_>>();
     let known = known.ok_or_else(|| ApiError::bad_request("a reference is incomplete"))?;
-    registry.define(format, &schema, known).await.map_err(ApiError::bad_request)?;
+    let definition =
+        registry.define(format, &schema, known).await.map_err(ApiError::bad_request)?;
+    if subject.trim() != subject {
+        return Err(ApiError::bad_request("the subject must not begin or end with a space"));
+    }
     let (path, text) = (subject_path(&subject)?, indented(format, &schema));
     let body = json!({ "schemaType": format.name(), "schema": schema, "references": references });
     if let Some(found) = registry.send(Method::POST, &path, Some(&body)).await? {
@@ -41,13 +46,15 @@ pub(super) async fn register(caller: &Caller, registration: Registration) -> Res
     }
     let latest = registry.get(&format!("{path}/versions/latest")).await?;
     if latest.is_some() {
-        require_compatible(&registry, &path, &body).await?;
+        require_compatible(&registry, &subject, definition.schema(), &body).await?;
     }
     let before = latest.map(|it| indented(format, it["schema"].as_str().unwrap_or_default()));
+    let diff = signed_lines(before.as_deref().unwrap_or_default(), &text);
     let rows = vec![Difference { before, ..Difference::added("Latest schema", text) }];
     let kind = format.name().to_lowercase();
     let command = format!("klamm schemas register --type {kind} {} FILE", quote(&subject));
-    let preview = Preview::new(format!("Register a schema for {subject}"), rows, command);
+    let mut preview = Preview::new(format!("Register a schema for {subject}"), rows, command);
+    preview.diff = Some(diff);
     Ok(preview.executed_by(send(registry, Method::POST, format!("{path}/versions"), Some(body))))
 }
 
@@ -114,15 +121,44 @@ async fn versions(registry: &Registry, subject_path: &str) -> Result<Vec<u32>> {
     serde_json::from_value(listed).map_err(ApiError::unavailable)
 }
 
-async fn require_compatible(registry: &Registry, subject_path: &str, body: &Value) -> Result<()> {
-    let path = format!("/compatibility{subject_path}/versions?verbose=true");
-    match registry.send(Method::POST, &path, Some(body)).await? {
-        Some(verdict) if verdict["is_compatible"] == false => {
-            let reason = verdict["messages"][0].as_str().unwrap_or_default();
-            Err(ApiError::conflict(format!("the schema is not compatible: {reason:.600}")))
-        }
-        _ => Ok(()),
+async fn require_compatible(
+    registry: &Registry,
+    subject: &str,
+    new: &Schema,
+    body: &Value,
+) -> Result<()> {
+    let path = format!("/compatibility{}/versions?verbose=true", subject_path(subject)?);
+    let verdict = registry.send(Method::POST, &path, Some(body)).await?.unwrap_or_default();
+    if verdict["is_compatible"] != false {
+        return Ok(());
     }
+    // The registry's own messages are structures for programs, so they are only the fallback.
+    let reason = match reasons(registry, subject, new).await {
+        Ok(lines) if !lines.is_empty() => lines.join(" "),
+        _ => verdict["messages"][0].as_str().unwrap_or_default().to_owned(),
+    };
+    Err(ApiError::conflict(format!("the registry would refuse the schema. {reason:.1200}")))
+}
+
+/// Explains why the subject's compatibility level rejects a new schema.
+async fn reasons(registry: &Registry, subject: &str, new: &Schema) -> Result<Vec<String>> {
+    let config = format!("/config/{}?defaultToGlobal=true", path_segment(subject));
+    let config = registry.get(&config).await?.unwrap_or_default();
+    let level =
+        config["compatibilityLevel"].as_str().and_then(Level::from_name).unwrap_or_default();
+    let path = subject_path(subject)?;
+    for number in versions(registry, &path).await?.into_iter().rev().take(level.version_count()) {
+        let old = registry.get(&format!("{path}/versions/{number}")).await?.unwrap_or_default();
+        let references = old["references"].as_array().into_iter().flatten();
+        let references = references.filter_map(schema::Reference::of_json).collect();
+        let text = old["schema"].as_str().unwrap_or_default();
+        let old = registry.define(format_of(&old), text, references).await?;
+        let lines = level.explain(new, old.schema(), number);
+        if !lines.is_empty() {
+            return Ok(lines);
+        }
+    }
+    Ok(Vec::new())
 }
 
 async fn send(registry: Registry, method: Method, path: String, body: Option<Value>) -> Result<()> {

@@ -5,13 +5,16 @@ use std::collections::BTreeMap;
 use client::Error;
 use client::admin::{NewPartitions, NewTopic};
 use inspection::topic_owner::TopicOwner;
+use inspection::topic_settings::without_units;
 use protocol::generated::create_partitions_request::CreatePartitionsTopic;
 use protocol::generated::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::generated::{CreatePartitionsRequest, CreateTopicsRequest};
 use serde::Deserialize;
+use terminal::measures::{bytes, count_of};
 
 use super::plan::{Difference, Plan, Preview};
 use super::requests::{self, TIMEOUT_MS, only, validate};
+use crate::cluster::topics::TopicRow;
 use crate::error::{ApiError, Result};
 use crate::http::Caller;
 
@@ -74,10 +77,47 @@ pub(super) async fn delete(caller: &Caller, name: String) -> Result<Plan> {
     let mut preview = Preview::new(format!("Delete topic {name}"), rows, command);
     let warning = "All records of the topic, including any in tiered storage, and the offsets that \
                    groups have committed for it, are deleted. This cannot be undone.";
+    preview.warn(content(caller, &name).await?);
+    preview.warn(readers(caller, &name).await);
     preview.warn_of_owner(&name);
     preview.mark_destructive(&name, warning);
     let admin = caller.clients.admin.clone();
     Ok(preview.executed_by(async move { only(admin.delete_topics(&[name]).await) }))
+}
+
+/// Describes the records of a topic and their size, as of the last poll.
+async fn content(caller: &Caller, name: &str) -> Result<String> {
+    let (details, topology) = (caller.monitor.details().await?, caller.monitor.topology().await?);
+    let row = TopicRow::of(&topology, &details, name);
+    let row = row.as_ref();
+    let count = row.and_then(|row| usize::try_from(row.record_count?.0).ok());
+    let count = count
+        .map_or_else(|| "an unknown number of records".to_owned(), |it| count_of(it, "record"));
+    let local =
+        row.and_then(|row| row.size_bytes).map_or_else(|| "an unknown size".to_owned(), bytes);
+    let remote = row.and_then(|row| row.remote_bytes);
+    let remote = remote.map(|it| format!(" and {} in the tier", bytes(it))).unwrap_or_default();
+    Ok(format!("The topic has {count}, with {local} on its leaders{remote}."))
+}
+
+/// Names the groups that read a topic or have committed offsets for it.
+async fn readers(caller: &Caller, name: &str) -> String {
+    const NAMED_MAX: usize = 10;
+
+    let Ok(list) = caller.groups.list().await else {
+        return "The groups that read it are unknown.".to_owned();
+    };
+    let groups = list.groups.iter().filter(|group| group.topic_names().any(|it| it == name));
+    let ids = Vec::from_iter(groups.map(|group| group.listing.group_id.as_str()));
+    let named = ids[..ids.len().min(NAMED_MAX)].join(", ");
+    let known = match ids.len() {
+        0 => "No group reads it.".to_owned(),
+        count if count <= NAMED_MAX => {
+            format!("It is read by {}: {named}.", count_of(count, "group"))
+        }
+        count => format!("It is read by {count} groups, among them {named}."),
+    };
+    if list.gaps.is_empty() { known } else { format!("{known} Some groups could not be checked.") }
 }
 
 pub(super) async fn grow(caller: &Caller, name: String, total: i32) -> Result<Plan> {
@@ -104,7 +144,10 @@ pub(super) async fn grow(caller: &Caller, name: String, total: i32) -> Result<Pl
 
 /// The topic with the defaults that the controller reports for it.
 async fn validated(caller: &Caller, creation: Creation) -> Result<NewTopic> {
-    let Creation { topic: name, partitions, replication_factor, configs } = creation;
+    let Creation { topic: name, partitions, replication_factor, mut configs } = creation;
+    for (key, value) in &mut configs {
+        *value = without_units(key, value).map_err(ApiError::bad_request)?;
+    }
     let mut new = NewTopic {
         name,
         partition_count: partitions,

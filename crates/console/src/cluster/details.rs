@@ -148,6 +148,13 @@ impl Details {
         })
     }
 
+    /// The brokers that respond, but reach no active controller.
+    pub(crate) fn brokers_without_controller(&self) -> impl Iterator<Item = i32> {
+        self.snapshot.reports.iter().filter_map(|(id, report)| {
+            (report.as_ref().ok()?.quorum == QuorumState::Missing).then_some(*id)
+        })
+    }
+
     fn growths_since<'a>(&'a self, previous: &'a Self) -> impl Iterator<Item = Growth<'a>> {
         let partitions = self.snapshot.topology.partitions.iter();
         let known = &previous.snapshot.topology.partitions;

@@ -26,6 +26,8 @@ pub(crate) struct TopicRow<'a> {
     pub record_count: Option<Long>,
     /// The size of the leaders' logs.
     pub size_bytes: Option<u64>,
+    /// The size in the object store; none for a topic without tiered storage.
+    pub remote_bytes: Option<u64>,
     /// Records per second, oldest first.
     pub rates: &'a [f32],
 }
@@ -104,6 +106,7 @@ impl<'a> TopicRow<'a> {
                 .try_fold(0, |sum, it| it.record_count?.0.checked_add(sum))
                 .map(Long),
             size_bytes: all().try_fold(0, |sum, it| it.size_bytes?.checked_add(sum)),
+            remote_bytes: details.snapshot.remote_bytes(name),
             rates: details.rates.topics.get(name).map_or(&[], Vec::as_slice),
         })
     }

@@ -21,6 +21,8 @@ pub(crate) struct Curve {
     pub offset_sum: i64,
     /// The time of the latest commit that was observed.
     commit_ms: Option<i64>,
+    /// The time at which the offsets last went back. Earlier samples are not part of the trend.
+    rewind_ms: Option<i64>,
     progress: Progress,
 }
 
@@ -43,9 +45,15 @@ impl Curve {
     ) {
         let lag = Lag::total(readings.iter().map(|it| it.lag));
         let sum = offset_sum(readings.iter().map(|it| &it.position));
-        if sum != self.offset_sum && !self.samples.is_empty() {
-            self.commit_ms = Some(time_ms);
+        match sum.wrapping_sub(self.offset_sum) {
+            _ if self.samples.is_empty() => {}
+            0 => {}
+            1.. => self.commit_ms = Some(time_ms),
+            // A reset raises the lag in one step, which says nothing about the consumers' speed.
+            ..0 => (self.rewind_ms, self.commit_ms) = (Some(time_ms), None),
         }
+        // The clock was set back.
+        self.rewind_ms = self.rewind_ms.filter(|it| *it <= time_ms);
         self.offset_sum = sum;
         // Consumers that assign their own partitions commit without being members.
         if has_members || self.commit_ms.is_some_and(|it| time_ms - it < WINDOW_MS) {
@@ -99,7 +107,8 @@ impl Curve {
 
     /// The trend of the total lag.
     fn trend_until(&self, last: &Sample) -> Option<Forecast> {
-        let known = self.samples.iter().rev().filter(|it| !it.records.is_nan()).enumerate();
+        let recent = self.samples.iter().rev().take_while(|it| Some(it.time_ms) >= self.rewind_ms);
+        let known = recent.filter(|it| !it.records.is_nan()).enumerate();
         let window = known.take_while(|(index, it)| {
             *index < WINDOW_SAMPLE_COUNT_MIN || last.time_ms - it.time_ms <= WINDOW_MS
         });
@@ -217,6 +226,17 @@ mod tests {
         let expected = Forecast::FallingBehind { records_per_second: 500.0 };
         assert_eq!(curve(20, |at| (at, at * 501)).forecast(), Some(expected));
         assert_eq!(curve(70, |_| (3, 9)).forecast(), Some(Forecast::Stalled { for_ms: 70_000 }));
+    }
+
+    #[test]
+    fn a_rewind_of_a_stopped_group_is_no_growth() {
+        let mut curve = Curve::default();
+        for second in 0..120 {
+            let committed = if second < 30 { 300 } else { 0 };
+            curve.push(second * 1_000, &[reading(0, (committed, 300))], false, 64);
+            let forecast = curve.forecast();
+            assert!(!matches!(forecast, Some(Forecast::FallingBehind { .. })), "at {second} s");
+        }
     }
 
     #[test]

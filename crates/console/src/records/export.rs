@@ -66,6 +66,11 @@ impl Export {
         })
     }
 
+    /// Returns the number of offsets that remain to be read.
+    pub(crate) fn offset_count(&self) -> i64 {
+        self.unread.values().map(|range| range.end - range.start).fold(0, i64::saturating_add)
+    }
+
     pub(crate) fn into_stream(self) -> impl Stream<Item = io::Result<Vec<u8>>> {
         let format = self.format;
         let pieces = stream::try_unfold(self, Self::next_piece).flat_map(move |piece| {

@@ -42,6 +42,8 @@ pub(crate) struct Follow {
     /// Partitions without a valid position.
     unplaced: BTreeSet<i32>,
     started_ms: i64,
+    /// The end offsets at the start.
+    starts: BTreeMap<i32, i64>,
     gaps: Gaps,
     /// The number of fetches sent to each leader.
     fetch_counts: BTreeMap<Option<i32>, usize>,
@@ -67,6 +69,7 @@ impl Follow {
         let ends = reader.end_offsets(&ids, filter.is_committed_only, &mut gaps).await;
         let mut follow = Self {
             started_ms: reader.wall_ms(),
+            starts: ends.clone(),
             reader,
             partition: selection.partition,
             mode: FetchMode { is_read_committed: filter.is_committed_only, wait_ms: FETCH_WAIT_MS },
@@ -81,6 +84,14 @@ impl Follow {
         };
         follow.on_refreshed(ends)?;
         Ok(follow)
+    }
+
+    /// Returns the cursor of a search for every record since the start. It covers the whole of a
+    /// partition whose end was unknown then.
+    pub(crate) fn cursor(&self) -> Result<Option<String>> {
+        let ids = self.reader.partitions(self.partition)?.into_iter();
+        let unread = ids.map(|id| (id, self.starts.get(&id).copied().unwrap_or(0)..i64::MAX));
+        Ok(super::ranges::format(&unread.collect_map()))
     }
 
     /// Reads until the next report is due.

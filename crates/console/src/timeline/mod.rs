@@ -196,6 +196,10 @@ fn node_changes(now_ms: i64, before: &Observation, now: &Observation) -> Event {
             (old, new) if old == new => continue,
             (_, None) => (Severity::Info, "removed"),
             (None, Some(BrokerState::Up | BrokerState::Fenced)) => (Severity::Info, "registered"),
+            // A broker that returns is unfenced before the next poll has reached it.
+            (Some(BrokerState::Fenced | BrokerState::Missing), Some(BrokerState::Unreachable)) => {
+                continue;
+            }
             (_, Some(BrokerState::Up)) => (Severity::Ok, "up"),
             (_, Some(BrokerState::Unreachable)) => (Severity::Critical, "unreachable"),
             (_, Some(BrokerState::Fenced)) => (Severity::Critical, "fenced"),

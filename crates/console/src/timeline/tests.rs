@@ -44,6 +44,16 @@ fn the_steps_of_a_failover_make_one_event_and_the_return_another() {
 }
 
 #[test]
+fn a_broker_that_returns_is_not_reported_as_unreachable() {
+    let mut timeline = Timeline::default();
+    let states = [BrokerState::Fenced, BrokerState::Unreachable, BrokerState::Up];
+    for (time_ms, state) in (0..).step_by(10_000).zip(states) {
+        timeline.observe(time_ms, cluster(state, &[]));
+    }
+    assert_eq!(texts(&timeline), ["broker 2 up"]);
+}
+
+#[test]
 fn a_failed_disk_is_the_cause_of_its_failover() {
     let mut timeline = Timeline::default();
     timeline.observe(0, cluster(BrokerState::Up, &[&[1, 2]]));

@@ -20,6 +20,7 @@ import { changeButton, changeColumns } from "./review.js";
 const TARGETS = {
   earliest: "The earliest record",
   latest: "The end",
+  hourAgo: "An hour ago",
   timestamp: "A time",
   offset: "An offset",
   shift: "A distance from the current offset",
@@ -57,6 +58,7 @@ function reset(group, skipped) {
     shift: field("Distance", shift, "Negative to read records again."),
   });
   const target = () => {
+    if (kind.value === "hourAgo") return { timestamp: Date.now() - 3_600_000 };
     const value = { timestamp: numberOf(time), offset: offset.value, shift: shift.value }[
       kind.value
     ];

@@ -16,8 +16,8 @@ export const ENTITY_TYPES = { user: "User", "client-id": "Client id", ip: "IP ad
 
 /** @type {Record<string, string>} */
 const CLIENT_UNITS = {
-  producer_byte_rate: "Bytes per second and broker.",
-  consumer_byte_rate: "Bytes per second and broker.",
+  producer_byte_rate: "Bytes per second and broker, such as 10MiB.",
+  consumer_byte_rate: "Bytes per second and broker, such as 10MiB.",
   request_percentage: "Percent of one thread of each broker.",
   controller_mutation_rate: "Partitions created or deleted per second.",
 };
@@ -74,7 +74,7 @@ function addition() {
 function valueFields(isAddress, current) {
   const inputs = Object.entries(isAddress ? IP_UNITS : CLIENT_UNITS).map(([key, unit]) => {
     const value = String(current[key] ?? "");
-    return { key, unit, value, input: h("input", { type: "number", min: 0, step: "any", value }) };
+    return { key, unit, value, input: textInput({ value }) };
   });
   const changed = () => inputs.filter(({ input, value }) => input.value !== value);
   return {

@@ -2,6 +2,7 @@
 
 import { commandBox } from "../components/command.js";
 import { field, openDialog } from "../components/dialog.js";
+import { diff } from "../components/diff.js";
 import { button, form, textInput } from "../components/form.js";
 import { card, notice } from "../components/layout.js";
 import { table } from "../components/table.js";
@@ -19,6 +20,7 @@ import { refresh } from "../lib/updates.js";
  * @typedef {object} Preview
  * @property {string} title
  * @property {Difference[]} rows Empty if there is nothing to change; the title then says why.
+ * @property {[string, string][] | null} diff The lines of a changed text, to show for the rows.
  * @property {string[]} warnings
  * @property {string | null} confirmation
  * @property {string} command
@@ -146,7 +148,8 @@ function changeDialog({ title, fields, request, onApplied }) {
  * @param {(confirmation: string | null) => Promise<void>} apply
  * @param {Child} back
  */
-function confirmationForm({ title, rows, warnings, confirmation, command }, apply, back) {
+function confirmationForm(preview, apply, back) {
+  const { title, rows, warnings, confirmation, command } = preview;
   const isDestructive = confirmation !== null;
   const submit = h("button", { class: isDestructive ? "primary danger" : "primary" }, "Apply");
   const typed = textInput();
@@ -156,8 +159,11 @@ function confirmationForm({ title, rows, warnings, confirmation, command }, appl
   submit.disabled = !isConfirmed();
   // The table scrolls, so its visible rows may be only the first of many.
   const aside = rows.length > 1 && `${count(rows.length)} items`;
+  const body = preview.diff
+    ? h("div", { class: "card-body" }, diff(preview.diff))
+    : table(DIFFERENCES, rows.slice(0, ROW_COUNT_MAX));
   const fields = [
-    card({ title: plain(title), aside }, table(DIFFERENCES, rows.slice(0, ROW_COUNT_MAX))),
+    card({ title: plain(title), aside }, body),
     rows.length > ROW_COUNT_MAX && h("p", null, `And ${count(rows.length - ROW_COUNT_MAX)} more.`),
     warnings.length > 0 &&
       notice(

@@ -27,6 +27,16 @@ export function stateBadge({ state }) {
   return badge(TONES[state] ?? "neutral", text(state.charAt(0) + state.slice(1).toLowerCase()));
 }
 
+/**
+ * The state of a connector. It runs only as far as its tasks do.
+ * @param {Connector} connector
+ */
+export function connectorBadge({ status, tasks }) {
+  const failedCount = tasks.filter((it) => it.state === "FAILED").length;
+  if (failedCount === 0 || status.state === "FAILED") return stateBadge(status);
+  return badge("critical", failedCount === tasks.length ? "Tasks failed" : "Partly failed");
+}
+
 /** @param {Connector} connector */
 export function taskSummary({ status, tasks }) {
   const inState = (/** @type {string} */ state) => tasks.filter((it) => it.state === state).length;
@@ -50,10 +60,15 @@ export function hasFailed({ status, tasks }) {
 /**
  * A notice of failed connectors, which the health check of the cluster does not cover.
  * @param {import("../lib/router.js").Page} page
+ * @param {(hasProblem: boolean) => void} report Called with the result of every check.
  */
-export function failedConnectors(page) {
+export function failedConnectors(page, report) {
   const load = () => get("/api/connectors", {}, page.signal).catch((error) => ({ error }));
-  const element = live(page, load, failureNotice);
+  const element = live(page, load, (response) => {
+    const problem = failureNotice(response);
+    report(problem !== false);
+    return problem;
+  });
   // Usually there is nothing to report, so "Loading…" would only shift the page.
   element.replaceChildren();
   return element;

@@ -24,8 +24,9 @@ const SEVERITIES = ["critical", "warning", "info"];
 /**
  * The cluster is called healthy only if every check has run, on current data.
  * @param {{ findings: Finding[], isStale: boolean }} overview
+ * @param {boolean} hasOtherProblem Whether the page shows a problem that is no finding.
  */
-export function findingList({ findings, isStale }) {
+export function findingList({ findings, isStale }, hasOtherProblem) {
   const causes = findings.flatMap((finding, index) => {
     const consequences = findings.filter((it) => it.causedBy === index);
     const isCritical = consequences.some((it) => it.severity === "critical");
@@ -37,7 +38,8 @@ export function findingList({ findings, isStale }) {
   const items = [...byKey].map(([key, alike]) =>
     key === NOT_CHECKED ? unchecked(alike) : problem(alike, alike[0].consequences),
   );
-  if (!isStale && !byKey.has(NOT_CHECKED) && findings.every((it) => it.severity === "info")) {
+  const isComplete = !isStale && !byKey.has(NOT_CHECKED);
+  if (isComplete && !hasOtherProblem && findings.every((it) => it.severity === "info")) {
     const checked = "Checked: controllers, brokers, replicas, disks and transactions.";
     items.unshift(
       item("ok", "healthy", h("strong", null, "The cluster is healthy."), h("p", null, checked)),

@@ -58,14 +58,15 @@ export function previewButton() {
   return button("Preview a plan", open, { id: "preview-plan" });
 }
 
-export function planCard() {
+/** @param {Topic[]} topics Those on the map, to recognize a plan that is out of date. */
+export function planCard(topics) {
   if (!preview) return null;
   const { plan, plannedMs = 0, error } = preview;
   const aside = [
     plan && `Planned at ${time(plannedMs)}`,
     button("Close the preview", close, { class: "small" }),
   ];
-  const status = plan ? summary(plan) : "Measuring the write rates and planning…";
+  const status = plan ? summary(plan, topics) : "Measuring the write rates and planning…";
   const body = h(
     "div",
     { class: "card-body stack" },
@@ -125,8 +126,14 @@ function show(next) {
   previewChanges.dispatchEvent(new Event("change"));
 }
 
-/** @param {Plan} plan */
-function summary({ moves, moveCount, bytes: size, shortfalls }) {
+/**
+ * @param {Plan} plan
+ * @param {Topic[]} topics
+ */
+function summary({ moves, moveCount, bytes: size, shortfalls, topics: seen }, topics) {
+  if (topics.some((it) => Object.hasOwn(seen, it.name) && !hasCounts(it, seen[it.name]))) {
+    return "Replicas or leaders have moved since this plan. Preview again to see what remains.";
+  }
   if (moveCount === 0) {
     const cause = shortfalls.length > 0 ? "No move would help" : "The cluster is balanced";
     return `${cause}, so the plan has no moves.`;
@@ -135,7 +142,7 @@ function summary({ moves, moveCount, bytes: size, shortfalls }) {
     h("strong", null, `The plan has ${countOf(moveCount, "move")} and copies ${bytes(size)}. `),
     moveCount > moves.length &&
       `The map marks only the first ${count(moves.length)}; the brokers' totals include all. `,
-    "Nothing moves until you run this command, which plans again.",
+    "This preview moves nothing. The command plans again, and makes the moves.",
   ];
 }
 

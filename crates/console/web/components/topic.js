@@ -27,10 +27,11 @@ const HEALTH = /** @type {const} */ ({
  * @property {number} replicationFactor
  * @property {string | null} recordCount
  * @property {number | null} sizeBytes
+ * @property {number | null} [remoteBytes] The size in the object store.
  * @property {(number | null)[]} rates
  */
 
-/** @type {import("./table.js").Column<Pick<Topic, "recordCount" | "sizeBytes">>[]} */
+/** @type {import("./table.js").Column<Pick<Topic, "recordCount" | "sizeBytes" | "remoteBytes">>[]} */
 export const VOLUME_COLUMNS = [
   {
     label: "Records",
@@ -44,7 +45,10 @@ export const VOLUME_COLUMNS = [
     sort: "size",
     numeric: true,
     hint: "The size on the leaders, without the other replicas",
-    cell: (row) => bytes(row.sizeBytes),
+    cell: ({ sizeBytes, remoteBytes }) => [
+      bytes(sizeBytes),
+      remoteBytes != null && h("small", { class: "note" }, `${bytes(remoteBytes)} in the tier`),
+    ],
   },
 ];
 

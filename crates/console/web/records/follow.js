@@ -8,6 +8,7 @@ import { stream } from "../lib/api.js";
 import { h, patch } from "../lib/dom.js";
 import { count, countOf, rate } from "../lib/format.js";
 import { gapNotice, recordList } from "./list.js";
+import { results } from "./results.js";
 
 /** @import { Gaps, Row } from "./list.js" */
 /** @typedef {Pick<Row, "partition" | "producerId" | "state"> & Record<"firstOffset" | "markerOffset", string>} Outcome */
@@ -27,7 +28,10 @@ export function follow(selection, signal) {
   let running = new AbortController();
   let isPaused = false;
   let command = "";
+  /** @type {string | null} The offsets since the start, as the cursor of a search. */
+  let cursor = null;
   let frame = 0;
+  let isReplaced = false;
   /** @type {unknown} */
   let error;
 
@@ -39,6 +43,7 @@ export function follow(selection, signal) {
     try {
       for await (const { event, data } of stream("/api/records/follow", selection, stopped)) {
         if (event === "command") command = data;
+        else if (event === "cursor") cursor = data;
         else feed.receive(data);
         // A hidden tab draws nothing, and a tab that has stalled draws its backlog once.
         cancelAnimationFrame(frame);
@@ -57,7 +62,15 @@ export function follow(selection, signal) {
     render();
   }
 
+  /** Replaces the live view with pages of all records since its start. */
+  function showAll() {
+    isReplaced = true;
+    running.abort();
+    element.replaceChildren(results(selection, signal, cursor));
+  }
+
   function render() {
+    if (isReplaced) return;
     const isStopped = running.signal.aborted;
     if (!isPaused) feed.show();
     const state = isStopped
@@ -75,6 +88,8 @@ export function follow(selection, signal) {
       feed.backlog > 0 && ` · ${count(feed.backlog)} behind`,
     ];
     const controls = [
+      feed.arrived > feed.shown.length + feed.waiting.length &&
+        button("Show all since the start", showAll, { class: "small", key: "all" }),
       !isStopped &&
         button(isPaused ? "Resume" : "Pause", () => setPaused(!isPaused), {
           class: "small",

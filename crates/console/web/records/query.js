@@ -157,6 +157,28 @@ export function selectionOf(params) {
 }
 
 /**
+ * The restrictions of a search in words. There are none if it covers the whole topic.
+ * @param {Params} selection
+ */
+export function restrictionsOf({ partition, offset, since, until, committed, filter }) {
+  /** @type {Partial<Condition>[]} */
+  const conditions = JSON.parse(String(filter ?? "[]"));
+  const word = (/** @type {Record<string, string>} */ words, key = "") => words[key] ?? key;
+  return [
+    partition && `Partition ${partition}`,
+    offset && `From offset ${offset}`,
+    since && `From ${dateTime(String(since))}`,
+    until && `Before ${dateTime(String(until))}`,
+    committed && "Committed only",
+    ...conditions.map(({ part, name, operator, operand }) =>
+      [word(PARTS, part), name, word(OPERATORS, operator), operand].filter(Boolean).join(" "),
+    ),
+  ]
+    .filter(Boolean)
+    .map(String);
+}
+
+/**
  * The parameters of the address that decide how records are shown.
  * @param {URLSearchParams} params
  */

@@ -30,8 +30,9 @@ const NOTHING = {
 /**
  * @param {import("../lib/api.js").Params} selection
  * @param {AbortSignal} signal
+ * @param {string | null} [firstCursor] Restricts the search to some offsets.
  */
-export function results(selection, signal) {
+export function results(selection, signal, firstCursor = null) {
   const element = h("div", { class: "stack" });
   /** @type {(Report & { elapsedMs: number })[]} Kept, so that going back repeats no search. */
   const pages = [];
@@ -45,7 +46,8 @@ export function results(selection, signal) {
     index = wanted;
     if (element.getBoundingClientRect().top < 0) element.scrollIntoView();
     if (pages[index]?.isComplete) return render();
-    const [previous, startMs] = [pages[index - 1] ?? NOTHING, Date.now()];
+    const previous = pages[index - 1] ?? { ...NOTHING, cursor: firstCursor };
+    const startMs = Date.now();
     running = new AbortController();
     const stopped = AbortSignal.any([signal, running.signal]);
     pages[index] = { ...NOTHING, elapsedMs: 0 };

@@ -2,7 +2,7 @@
 
 import { connectorButtons } from "../changes/connectors.js";
 import { commandBox } from "../components/command.js";
-import { stateBadge, taskSummary } from "../components/connector.js";
+import { connectorBadge, stateBadge, taskSummary } from "../components/connector.js";
 import { card, empty, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { table } from "../components/table.js";
@@ -50,7 +50,7 @@ function render({ connector, command }) {
   const { status, tasks } = connector;
   return [
     stats([
-      { label: "State", value: stateBadge(status), note: text(status.worker ?? "") },
+      { label: "State", value: connectorBadge(connector), note: text(status.worker ?? "") },
       { label: "Tasks", value: taskSummary(connector) },
       {
         label: "Type",

@@ -2,7 +2,7 @@
 
 import { createConnectorButton } from "../changes/connectors.js";
 import { commandBox } from "../components/command.js";
-import { connectorLink, stateBadge, taskSummary } from "../components/connector.js";
+import { connectorBadge, connectorLink, taskSummary } from "../components/connector.js";
 import { card, empty, pageHeader } from "../components/layout.js";
 import { filterBox, liveTable } from "../components/table.js";
 import { h, text } from "../lib/dom.js";
@@ -17,7 +17,7 @@ const CONNECTORS = {
   key: (row) => row.name,
   columns: [
     { label: "Connector", sort: "name", wrap: true, cell: connectorLink },
-    { label: "State", sort: "state", cell: (row) => stateBadge(row.status) },
+    { label: "State", sort: "state", cell: connectorBadge },
     { label: "Tasks", cell: taskSummary },
     { label: "Type", cell: (row) => text(row.kind) },
     { label: "Class", cell: (row) => text(row.class?.split(".").at(-1) ?? UNKNOWN) },

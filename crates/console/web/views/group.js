@@ -22,7 +22,7 @@ import { offsetLink, topicLink } from "../components/topic.js";
 import { topologyCard } from "../components/topology.js";
 import { get, url } from "../lib/api.js";
 import { localPath } from "../lib/base.js";
-import { h, plain, text } from "../lib/dom.js";
+import { h, text } from "../lib/dom.js";
 import { UNKNOWN, count, duration } from "../lib/format.js";
 
 /** @import { Forecast, Lag, Progress } from "../components/group.js" */
@@ -73,8 +73,11 @@ const PARTITIONS = {
       label: "Client",
       sort: "client",
       wrap: true,
-      cell: ({ memberId, clientId }) =>
-        memberId ? h("span", { title: plain(memberId) }, text(clientId || memberId)) : UNKNOWN,
+      cell: ({ memberId, clientId }) => {
+        if (!memberId) return UNKNOWN;
+        const name = h("summary", null, text(clientId || memberId));
+        return h("details", null, name, h("code", null, text(memberId)));
+      },
     },
     {
       label: "Committed offset",

@@ -74,7 +74,7 @@ function render(page, map) {
   );
   return [
     !cluster.isStale && [cluster.isQuorumLost && quorumNotice(), figures(cluster)],
-    planCard(),
+    planCard(rows),
     h("div", { class: cluster.isStale ? "map stale" : "map", style }, grid, timelineCard(cluster)),
     command && commandBox(command),
   ];

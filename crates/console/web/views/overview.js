@@ -87,17 +87,29 @@ const QUORUM = {
 };
 
 /** @type {import("../lib/router.js").View} */
-export default (page) => [
-  pageHeader({ title: "Overview" }),
-  session.hasConnect && failedConnectors(page),
-  live(page, () => get("/api/overview", {}, page.signal), render),
-];
+export default (page) => {
+  const changes = new EventTarget();
+  let hasOtherProblem = false;
+  const report = (/** @type {boolean} */ hasProblem) => {
+    hasOtherProblem = hasProblem;
+    changes.dispatchEvent(new Event("change"));
+  };
+  const load = () => get("/api/overview", {}, page.signal);
+  return [
+    pageHeader({ title: "Overview" }),
+    session.hasConnect && failedConnectors(page, report),
+    live(page, load, (overview) => render(overview, hasOtherProblem), changes),
+  ];
+};
 
-/** @param {Overview} overview */
-function render(overview) {
+/**
+ * @param {Overview} overview
+ * @param {boolean} hasOtherProblem Whether connectors have failed, or could not be checked.
+ */
+function render(overview, hasOtherProblem) {
   const { brokers, rates } = overview;
   return [
-    findingList(overview),
+    findingList(overview, hasOtherProblem),
     stalledNotice(overview),
     figures(overview),
     h(

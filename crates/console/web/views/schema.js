@@ -2,6 +2,7 @@
 
 import { subjectButtons } from "../changes/schemas.js";
 import { commandBox } from "../components/command.js";
+import { diff } from "../components/diff.js";
 import { card, pageHeader, stats } from "../components/layout.js";
 import { live } from "../components/live.js";
 import { get, url } from "../lib/api.js";
@@ -20,9 +21,6 @@ import { UNKNOWN } from "../lib/format.js";
  * @property {[string, string][]} lines Each after its sign.
  * @property {string} command
  */
-
-/** @type {Record<string, "ins" | "del" | undefined>} */
-const ELEMENTS = { "+": "ins", "-": "del" };
 
 /** @type {import("../lib/router.js").View} */
 export default (page) => {
@@ -45,9 +43,6 @@ export default (page) => {
 function render(subject, { versions, version, base, id, format, compatibility, ...rest }) {
   const others = versions.filter((number) => number !== version);
   const references = rest.references.map(({ name, ...target }) => link(text(name), target));
-  const lines = rest.lines.map(([sign, line]) =>
-    h(ELEMENTS[sign] ?? "span", null, `${sign} `, text(line), "\n"),
-  );
   const body = h(
     "div",
     { class: "card-body stack" },
@@ -56,7 +51,7 @@ function render(subject, { versions, version, base, id, format, compatibility, .
       h("p", null, "Compare with ", others.map((it) => link(it, { subject, version, base: it }))),
     ],
     references.length > 0 && h("p", null, "References: ", references),
-    h("pre", { class: "diff" }, lines),
+    diff(rest.lines),
   );
   return [
     stats([

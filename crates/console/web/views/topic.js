@@ -76,13 +76,18 @@ function buttons({ name, isInternal, partitionCount }) {
 
 /** @param {Topic} topic */
 function figures(topic) {
-  const { name, partitionCount, replicationFactor, recordCount, sizeBytes } = topic;
+  const { name, partitionCount, replicationFactor, recordCount, sizeBytes, remoteBytes } = topic;
   const map = { href: url("/map", { topic: name }), title: "Show the replica map" };
   const note = h("a", map, `× ${countOf(replicationFactor, "replica")}`);
   return stats([
     { label: "Partitions", value: count(partitionCount), note },
     { label: "Records", value: count(recordCount) },
-    { label: "Size", value: bytes(sizeBytes) },
+    ...(remoteBytes == null
+      ? [{ label: "Size", value: bytes(sizeBytes) }]
+      : [
+          { label: "Size in the tier", value: bytes(remoteBytes) },
+          { label: "Size on the leaders", value: bytes(sizeBytes) },
+        ]),
     { label: "Records/s", value: recordRate(topic) },
   ]);
 }

@@ -60,6 +60,18 @@ impl Report for TierUsage {
     const KEY: &'static str = "klamm.remote.storage.usage";
 }
 
+/// The size in the object store of the partitions of one topic that a broker leads.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct TieredTopic {
+    pub topic: String,
+    pub remote_bytes: u64,
+}
+
+impl Report for TieredTopic {
+    const KEY: &'static str = "klamm.remote.storage.topics";
+}
+
 impl TierUsage {
     /// Adds the totals of another broker.
     #[must_use]

@@ -9,7 +9,7 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex};
 
-use config::reports::{Report, ReportedFinding, TierUsage};
+use config::reports::{Report, ReportedFinding, TierUsage, TieredTopic};
 use protocol::health_checks::{self, Severity};
 use protocol::sync::lock;
 
@@ -40,6 +40,7 @@ pub struct Finding {
 pub struct Findings {
     raised: Arc<Mutex<BTreeMap<u64, Finding>>>,
     tier_usage: Arc<Mutex<Option<TierUsage>>>,
+    tiered_topics: Arc<Mutex<Vec<TieredTopic>>>,
 }
 
 /// The guard of a raised finding. Dropping the guard withdraws the finding.
@@ -65,6 +66,15 @@ impl Findings {
     /// Returns the report about tiered storage, or `None` if no totals have been published.
     pub fn tier_usage_report(&self) -> Option<String> {
         lock(&self.tier_usage).as_ref().map(Report::to_text)
+    }
+
+    pub fn publish_tiered_topics(&self, topics: Vec<TieredTopic>) {
+        *lock(&self.tiered_topics) = topics;
+    }
+
+    /// Returns one JSON object for each topic of which this broker leads a tiered partition.
+    pub fn tiered_topics_report(&self) -> Vec<String> {
+        lock(&self.tiered_topics).iter().map(Report::to_text).collect()
     }
 
     /// Returns the number of current findings for the `klamm_storage_findings` metric. The count

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use config::reports::TierUsage;
+use config::reports::{TierUsage, TieredTopic};
 use context::effective_config::TopicConfigs;
 use context::findings::{Finding, RaisedFinding};
 use partitions::LocalPartition;
@@ -60,6 +60,7 @@ impl RemoteLog {
         loop {
             let partitions = self.tiered_partitions();
             self.parts.environment.findings.publish_tier_usage(self.total_usage(&partitions));
+            self.parts.environment.findings.publish_tiered_topics(self.tiered_topics(&partitions));
             let mut findings =
                 Vec::from_iter(partitions.iter().flat_map(|it| self.findings_of(it)));
             let loading = self.loading_finding(&partitions, &mut loading_since_ms);
@@ -350,6 +351,18 @@ impl RemoteLog {
             total.upload_lag_segment_count += usage.copy_lag.segment_count as usize;
         }
         total
+    }
+
+    /// Sums the remote size of the partitions that this broker leads, by topic.
+    fn tiered_topics(&self, partitions: &[Arc<LocalPartition>]) -> Vec<TieredTopic> {
+        let mut sizes = BTreeMap::<String, u64>::new();
+        for partition in partitions.iter().filter(|partition| partition.is_leader()) {
+            if let Some(usage) = self.usage(partition) {
+                let topic = partition.topic_partition().topic.to_string();
+                *sizes.entry(topic).or_default() += usage.remote.bytes;
+            }
+        }
+        sizes.into_iter().map(|(topic, remote_bytes)| TieredTopic { topic, remote_bytes }).collect()
     }
 
     fn loading_finding(

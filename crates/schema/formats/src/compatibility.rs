@@ -102,6 +102,17 @@ impl Level {
         }
         found
     }
+
+    /// Checks a new schema against the earlier version `number`, and returns the result as lines
+    /// for people. There are none if the schemas are compatible.
+    pub fn explain(self, new: &Schema, old: &Schema, number: impl fmt::Display) -> Vec<String> {
+        let found = self.check(new, old);
+        let heading = format!("It is not {} compatible with version {number}.", self.name());
+        let reasons = found
+            .iter()
+            .map(|it| format!("{}: {}.\n  To pass, {}.", it.path, it.description, it.remedy));
+        (!found.is_empty()).then_some(heading).into_iter().chain(reasons).collect()
+    }
 }
 
 impl Incompatibility {

@@ -186,16 +186,10 @@ fn own_reasons(session: &Session, subject: &str, schema: &Value) -> Result<Vec<S
     let (new, numbers) =
         (parse(session, schema)?, session.get(&subject_path(subject, "/versions"))?);
     for number in elements(&numbers).iter().rev().take(level.version_count()) {
-        let found =
-            level.check(&new, &parse(session, &session.version(subject, &number.to_string())?)?);
-        let lines = found
-            .iter()
-            .map(|it| format!("{}: {}.\n  To pass, {}.", it.path, it.description, it.remedy));
-        if !found.is_empty() {
-            return Ok([format!("It is not {} compatible with version {number}.", level.name())]
-                .into_iter()
-                .chain(lines)
-                .collect());
+        let old = parse(session, &session.version(subject, &number.to_string())?)?;
+        let lines = level.explain(&new, &old, number);
+        if !lines.is_empty() {
+            return Ok(lines);
         }
     }
     Ok(Vec::new())

@@ -24,7 +24,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use config::reports::{Report, ReportedFinding, TierUsage};
+use config::reports::{Report, ReportedFinding, TierUsage, TieredTopic};
 use config::{ConfigEntry, ConfigSource, DynamicConfig, Kind};
 use context::authorization::{Operation, Resource};
 use context::disk_probe::{self, DiskProbe};
@@ -187,6 +187,10 @@ fn describe_broker(
             if is_named(TierUsage::KEY) {
                 let value = node.environment.findings.tier_usage_report();
                 entries.extend(value.map(|value| report_entry(TierUsage::KEY, value)));
+            }
+            if is_named(TieredTopic::KEY) {
+                let values = node.environment.findings.tiered_topics_report().into_iter();
+                entries.extend(values.map(|value| report_entry(TieredTopic::KEY, value)));
             }
             Ok(entries)
         }

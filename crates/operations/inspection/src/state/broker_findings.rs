@@ -1,15 +1,17 @@
 //! Requests the [reports](config::reports) of a Klamm broker about itself, such as its damaged
 //! segments. The same request tells whether the broker has a balancer and can validate schemas.
 
+use std::collections::BTreeMap;
+
 use anyhow::{Context, Result, bail};
 use client::TopicPartition;
 use client::exception::Exception;
 use client::probe::Probe;
-use config::reports::{Report, ReportedFinding};
+use config::reports::{Report, ReportedFinding, TieredTopic};
 use net::transport::Address;
-use protocol::ErrorCode;
 use protocol::generated::DescribeConfigsRequest;
 use protocol::generated::describe_configs_request::DescribeConfigsResource;
+use protocol::{Collect, ErrorCode};
 
 use super::TierUsage;
 use super::findings::{Finding, Severity};
@@ -24,6 +26,7 @@ pub struct Description {
     pub has_schema_registry: bool,
     pub has_balancer: bool,
     pub tier_usage: Option<TierUsage>,
+    pub remote_bytes: BTreeMap<String, u64>,
 }
 
 pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<Description> {
@@ -31,7 +34,7 @@ pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<D
         resource_type: BROKER,
         resource_name: id.to_string().into(),
         configuration_keys: Some(
-            [ReportedFinding::KEY, TierUsage::KEY, REGISTRY_KEY, BALANCER_KEY]
+            [ReportedFinding::KEY, TierUsage::KEY, TieredTopic::KEY, REGISTRY_KEY, BALANCER_KEY]
                 .map(Into::into)
                 .into(),
         ),
@@ -50,7 +53,10 @@ pub async fn describe(probe: &Probe, (id, address): (i32, &Address)) -> Result<D
     let findings = findings.collect::<Option<Vec<_>>>().context("a finding is malformed")?;
     let tier_usage = result.configs.iter().find(|entry| entry.name == TierUsage::KEY);
     let tier_usage = tier_usage.and_then(|entry| TierUsage::parse(entry.value.as_deref()?));
-    Ok(Description { findings, has_schema_registry, has_balancer, tier_usage })
+    let topics = result.configs.iter().filter(|entry| entry.name == TieredTopic::KEY);
+    let topics = topics.filter_map(|entry| TieredTopic::parse(entry.value.as_deref()?));
+    let remote_bytes = topics.map(|it| (it.topic, it.remote_bytes)).collect_map();
+    Ok(Description { findings, has_schema_registry, has_balancer, tier_usage, remote_bytes })
 }
 
 fn parse(broker_id: i32, json: &str) -> Option<Finding> {

@@ -45,6 +45,8 @@ pub struct BrokerReport {
     pub has_schema_registry: bool,
     /// None without tiered storage, and for Apache Kafka.
     pub tier_usage: Option<TierUsage>,
+    /// The size in the object store of the partitions that it leads, by topic.
+    pub remote_bytes: BTreeMap<String, u64>,
     pub log_dirs: Collected<Vec<LogDir>>,
     /// The reason why its open transactions are not all known.
     pub producers_error: Option<String>,
@@ -129,6 +131,13 @@ impl Snapshot {
         let reports = self.reports.values().flatten();
         reports.filter_map(|report| report.tier_usage).reduce(TierUsage::plus)
     }
+
+    /// Returns the size of a topic in the object store, or `None` if no broker reports one.
+    pub fn remote_bytes(&self, topic: &str) -> Option<u64> {
+        let reports = self.reports.values().flatten();
+        let sizes = reports.filter_map(|report| report.remote_bytes.get(topic).copied());
+        sizes.reduce(u64::saturating_add)
+    }
 }
 
 async fn report(
@@ -149,6 +158,7 @@ async fn report(
     let report = BrokerReport {
         has_schema_registry: described.as_ref().is_ok_and(|it| it.has_schema_registry),
         tier_usage: described.as_ref().ok().and_then(|it| it.tier_usage),
+        remote_bytes: described.as_ref().map(|it| it.remote_bytes.clone()).unwrap_or_default(),
         findings: described.map(|it| it.findings),
         log_dirs: log_dirs.map_err(|code| Exception::of_code(code.0, None).message),
         producers_error,

@@ -102,17 +102,26 @@ pub(crate) fn encode_json(
 ) -> Result<(), DataError> {
     let parse = |descriptor| {
         let mut deserializer = serde_json::Deserializer::from_str(text);
-        let message = DynamicMessage::deserialize(descriptor, &mut deserializer)?;
-        deserializer.end().map(|()| message)
+        let mut track = serde_path_to_error::Track::new();
+        let tracked = serde_path_to_error::Deserializer::new(&mut deserializer, &mut track);
+        let message = DynamicMessage::deserialize(descriptor, tracked)
+            .map_err(|error| located(DataError::new(error), &track.path()))?;
+        deserializer.end().map(|()| message).map_err(DataError::new)
     };
     let descriptor = message(&schema.file, indexes)?;
-    let message = parse(descriptor.clone())
-        .or_else(|error| {
-            schema.plain_types.of(&descriptor).find_map(|it| parse(it).ok()).ok_or(error)
-        })
-        .map_err(DataError::new)?;
+    let message = parse(descriptor.clone()).or_else(|error| {
+        schema.plain_types.of(&descriptor).find_map(|it| parse(it).ok()).ok_or(error)
+    })?;
     check_required(&message)?;
     message.encode(out).map_err(DataError::new)
+}
+
+/// Adds the fields that enclose the place of an error in JSON text.
+fn located(error: DataError, path: &serde_path_to_error::Path) -> DataError {
+    path.iter().rev().fold(error, |error, segment| match segment {
+        serde_path_to_error::Segment::Map { key } => error.in_field(key),
+        _ => error,
+    })
 }
 
 impl io::Write for Text {

@@ -37,6 +37,7 @@ fn healthy() -> Snapshot {
         log_dirs: Ok(vec![directory]),
         has_schema_registry: false,
         tier_usage: None,
+        remote_bytes: BTreeMap::new(),
         producers_error: None,
         quorum: quorum.clone(),
     };
