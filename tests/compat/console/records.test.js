@@ -324,7 +324,6 @@ test("JSON with a schema id is found and shown, and a replay can keep its place"
   await click(page, "Offset 0 of partition 2");
   await see(page.locator("pre.json"), '"city"');
   await click(page, "Replay");
-  await page.getByLabel("Keep the original partition").check();
   await page.getByLabel("Keep the original timestamp").check();
   await page.keyboard.press("Enter");
   await see(page, "partition 2 at offset 1");

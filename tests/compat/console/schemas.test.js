@@ -58,21 +58,32 @@ test("records are decoded, filtered and produced, and versions are compared", as
   assert.match((await page.locator(".diff ins").allTextContents()).join(""), /"city"/);
   await checkAccessibility(page);
 
+  const exported = await page.evaluate(async () =>
+    (await fetch("/api/records/export?topic=people&format=csv")).text(),
+  );
+  assert.match(exported, /""city"":""Graz""/);
+
   await createTopic("notes", 1);
   await produce("notes", ["plain"]);
   const replay = "/api/record/replay?topic=notes&partition=0&offset=0";
-  assert.match((await postJson(page, replay, { topic: "people" })).error, /cannot read plain data/);
+  assert.match((await postJson(page, replay, { topic: "people" })).error, /has no schema/);
   assert.match((await postJson(page, replay, { topic: "_schemas" })).error, /schema registry/);
 
   await visit(page, "/schemas");
+  const spaced = { kind: "registerSchema", subject: "a ", format: "AVRO", schema: '"int"' };
+  assert.match((await postJson(page, "/api/changes/preview", spaced)).error, /with a space/);
   await begin(page, "Register schema", { Subject: "a/b", Schema: '"int"' });
-  await preview(page);
+  await see(page.locator("dialog .diff ins"), '"int"');
   await confirm(page, server);
+  await begin(page, "New version", { Schema: '"string"' });
+  await see(page, "It is not BACKWARD compatible with version 1");
+  assert.doesNotMatch(await page.getByRole("alert").textContent(), /errorType/);
+  await click(page, "Cancel");
   await begin(page, "Set compatibility", { Compatibility: "NONE" });
   assert.deepEqual(await preview(page), ["Compatibility: BACKWARD → NONE"]);
   await confirm(page, server);
   await begin(page, "New version", { Schema: '"string"' });
-  await preview(page);
+  await see(page.locator("dialog .diff del"), '"int"');
   await confirm(page, server);
   await begin(page, "Delete subject");
   assert.equal((await preview(page)).length, 2);

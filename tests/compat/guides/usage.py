@@ -10,7 +10,8 @@ WORD = re.compile(r"[a-z][a-z0-9-]*")
 
 @functools.cache
 def help_text(klamm: Path, path: tuple[str, ...]) -> str:
-    result = subprocess.run([klamm, *path, "--help"], stdin=subprocess.DEVNULL, capture_output=True, text=True)
+    words = [*path, "--help"] if path else ["help", "all"]
+    result = subprocess.run([klamm, *words], stdin=subprocess.DEVNULL, capture_output=True, text=True)
     return result.stdout + result.stderr
 
 

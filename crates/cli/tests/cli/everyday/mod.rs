@@ -2,11 +2,15 @@
 
 #[cfg(all(feature = "apply", feature = "connect", feature = "console", feature = "schemas"))]
 mod applying;
+mod copying;
 mod fixture;
+mod incidents;
 mod profiles;
 mod records;
 #[cfg(feature = "schemas")]
 mod schemas;
+#[cfg(feature = "apply")]
+mod teams;
 mod topics;
 
 use std::io::Write;

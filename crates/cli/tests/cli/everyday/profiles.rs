@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use super::Machine;
 
 #[test]
-fn the_current_profile_selects_the_cluster_of_short_commands_only() {
+fn the_current_profile_selects_the_cluster_except_for_kafkas_tools() {
     let (machine, remote) =
         (Machine::start("profile-here", ""), Machine::start("profile-there", ""));
     remote.out("topics create remote");
@@ -40,6 +40,31 @@ fn the_current_profile_selects_the_cluster_of_short_commands_only() {
     }
     std::fs::write(&file, "{").unwrap();
     machine.refuses("", "topics list", "profiles.json");
+}
+
+#[cfg(all(feature = "apply", feature = "schemas"))]
+#[test]
+fn the_default_profile_applies_to_health_and_services_and_guards_lasting_changes() {
+    let [machine, remote] = ["default-here", "default-there"]
+        .map(|name| Machine::start(name, "--schema-registry-port REGISTRY"));
+    remote.stage.directory.write("a.avsc", r#""int""#);
+    remote.out("schemas register remote-value a.avsc");
+    remote.out("topics create remote -p 1");
+    let parts = remote.run("cluster status --output json").objects();
+    let url = parts.last().unwrap()["url"].as_str().unwrap();
+    machine.out(&format!("profile add prod -b {} --schema-registry {url}", remote.address));
+    machine.out("profile use prod");
+    assert!(machine.out("schemas list").contains("remote-value"));
+    assert!(machine.out("cluster health").contains("the cluster prod"));
+    for (input, arguments) in [
+        ("", "consume remote --all --group g"),
+        ("", "topics set remote --partitions 2"),
+        ("topics: {new: {}}", "apply -"),
+    ] {
+        machine.refuses(input, arguments, "pass --profile prod or --yes");
+    }
+    drop(remote);
+    assert_ne!(machine.run("cluster health").code, Some(0));
 }
 
 #[test]

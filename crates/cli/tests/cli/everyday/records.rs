@@ -15,7 +15,8 @@ fn the_last_records_are_the_newest_of_all_partitions() {
         let timestamp = now - 100 + number - if number < 5 { 7_200_000 } else { 0 };
         format!("{{\"value\":{number},\"partition\":{},\"timestamp\":{timestamp}}}\n", number / 4)
     });
-    let written = machine.pipe(String::from_iter(lines), "produce orders --format json");
+    let written =
+        machine.pipe(String::from_iter(lines), "produce orders --format json --keep-partitions");
     assert_eq!(written.succeeded(), "Wrote 10 records to orders.\n");
     assert_eq!(machine.out("consume orders --last 3"), "7\n8\n9\n");
     let recent = machine.out("consume orders --since 1h");
