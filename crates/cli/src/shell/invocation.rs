@@ -156,9 +156,7 @@ fn recognize(arguments: &[String]) -> Result<Request> {
         if let Some(pointer) = pointer(name) {
             bail!("{name}: {pointer}");
         }
-        bail!(
-            "{name}: there is no such tool in Klamm; `{PROGRAM} help all` lists those that there are"
-        );
+        bail!("{name}: there is no such tool in Klamm; `{PROGRAM} help all` lists the tools");
     }
     match rest.first().map(String::as_str) {
         None => return Ok(Request::Nothing),

@@ -69,9 +69,9 @@ pub const APPLY: Control = Control {
 };
 
 pub const EXPORT: Control = Control {
-    about: "Prints the topics, settings, ACLs, users, quotas, schemas and connectors of a cluster as \
-            YAML, for `klamm apply`. Comments name what the format cannot hold. Each value that \
-            could be a secret is replaced with the name of a variable.",
+    about: "Prints the topics, settings, ACLs, users, quotas, schemas and connectors of a cluster \
+            as YAML, for `klamm apply`. Comments name what the format cannot hold. Each value \
+            that could be a secret is replaced with the name of a variable.",
     options: short_options![REGISTRY, CONNECT],
     operand: "",
 };

@@ -2,7 +2,8 @@
 //!
 //! Each command turns its options into one [`Target`], and makes all its connections with that
 //! value. Klamm's own commands use [`Target::choose`], which has defaults. Kafka's tools, and the
-//! commands that start servers, use [`Target::of_tool`], which uses only what the command line names.
+//! commands that start servers, use [`Target::of_tool`], which uses only what the command line
+//! names.
 //!
 //! Invariants:
 //! - The addresses and the credentials of a target come from the same source.

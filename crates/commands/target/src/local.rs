@@ -20,8 +20,8 @@ pub const DEFAULT_SERVERS: &str = "127.0.0.1:9092";
 pub const SERVERS_OPTION: OptionSpec = OptionSpec {
     short: Some('b'),
     is_required: false,
-    help: "The brokers to connect to. Default: those of $KLAMM_PROFILE, of the current profile, or on \
-           this machine.",
+    help: "The brokers to connect to. Default: those of $KLAMM_PROFILE, of the current profile, \
+           or on this machine.",
     ..OptionSpec::BOOTSTRAP_SERVER
 };
 

@@ -220,8 +220,8 @@ fn stuck_group(id: &str, lag: &GroupLag) -> Option<Finding> {
             duration(STUCK_MS / 1000)
         ),
         next_step: format!(
-            "Read the consumers' logs. `klamm consume {} --partition {} --offset {offset} --count 1` \
-             prints the next record, and `klamm groups seek` can skip it.",
+            "Read the consumers' logs. `klamm consume {} --partition {} --offset {offset} \
+             --count 1` prints the next record, and `klamm groups seek` can skip it.",
             partition.topic, partition.partition
         ),
         partitions: lag.stuck.iter().map(|(it, _)| (it.topic.clone(), it.partition)).collect(),

@@ -9,7 +9,7 @@ use schema_formats::{Format, Level};
 use security::Secret;
 
 use crate::ownership::{Owners, Section};
-use crate::settings::DEFAULTS;
+use crate::settings::{DEFAULTS, Settings};
 
 /// The latest version of the file format.
 pub(crate) const VERSION: &str = "2";
@@ -58,9 +58,6 @@ pub struct Definitions {
     pub(crate) settings: BTreeMap<Section, BTreeMap<String, Configured>>,
     pub(crate) owners: Owners,
 }
-
-/// A value that is none returns its key to the cluster's default.
-pub(crate) type Settings = BTreeMap<String, Option<String>>;
 
 /// A group, a metrics subscription, or the cluster-wide defaults.
 #[derive(Debug, Clone, Default)]
@@ -194,6 +191,35 @@ impl Definitions {
             .chain(self.settings.iter().flat_map(|(section, all)| named(*section, Some(all))))
             .chain(quotas.map(|entity| (Section::Quotas, quota_name(entity), client_names(entity))))
             .chain(level)
+    }
+
+    /// Combines the definitions of several files.
+    ///
+    /// # Errors
+    /// Fails if two files claim one name.
+    pub fn combine(files: impl IntoIterator<Item = Self>) -> Result<Self> {
+        fn add<T: Default + Extend<I::Item>, I: IntoIterator>(
+            all: &mut Option<T>,
+            more: Option<I>,
+        ) {
+            more.into_iter().for_each(|more| all.get_or_insert_default().extend(more));
+        }
+        let mut all = Self::default();
+        for file in files {
+            all.owners.extend(file.owners)?;
+            add(&mut all.topics, file.topics);
+            add(&mut all.acls, file.acls);
+            add(&mut all.users, file.users);
+            add(&mut all.quotas, file.quotas);
+            add(&mut all.schemas, file.schemas);
+            add(&mut all.connectors, file.connectors);
+            all.schema_compatibility = all.schema_compatibility.or(file.schema_compatibility);
+            for (section, holders) in file.settings {
+                all.settings.entry(section).or_default().extend(holders);
+            }
+        }
+        all.owners.check_claims(all.names())?;
+        Ok(all)
     }
 
     /// Whether the file has anything for a schema registry.

@@ -1,4 +1,4 @@
-//! Combines several files, and decides which file is responsible for a name.
+//! Decides which file is responsible for a name.
 //!
 //! A file owns the names that it lists, and all names with the prefixes in its `owns`. The files
 //! without `owns` share the names that remain.
@@ -8,8 +8,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{Result, bail, ensure};
-
-use crate::Definitions;
 
 /// The sections of a file that list objects by name.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -26,7 +24,7 @@ pub(crate) enum Section {
     ClientMetrics,
 }
 
-/// What a file says about itself.
+/// The statements of a file about itself.
 #[derive(Debug, Clone, Default)]
 pub(crate) struct Heading {
     /// The path of the file, for messages.
@@ -99,7 +97,7 @@ impl Owners {
         }
     }
 
-    fn extend(&mut self, other: Self) -> Result<()> {
+    pub(crate) fn extend(&mut self, other: Self) -> Result<()> {
         for file in &other.files {
             for earlier in &self.files {
                 let pairs =
@@ -128,7 +126,7 @@ impl Owners {
     }
 
     /// `names` are the names under which each listed object falls into a prefix.
-    fn check_claims<'a>(
+    pub(crate) fn check_claims<'a>(
         &self,
         names: impl Iterator<Item = (Section, String, Vec<&'a str>)>,
     ) -> Result<()> {
@@ -144,36 +142,5 @@ impl Owners {
             );
         }
         Ok(())
-    }
-}
-
-impl Definitions {
-    /// Combines the definitions of several files.
-    ///
-    /// # Errors
-    /// Fails if two files claim one name.
-    pub fn combine(files: impl IntoIterator<Item = Self>) -> Result<Self> {
-        fn add<T: Default + Extend<I::Item>, I: IntoIterator>(
-            all: &mut Option<T>,
-            more: Option<I>,
-        ) {
-            more.into_iter().for_each(|more| all.get_or_insert_default().extend(more));
-        }
-        let mut all = Self::default();
-        for file in files {
-            all.owners.extend(file.owners)?;
-            add(&mut all.topics, file.topics);
-            add(&mut all.acls, file.acls);
-            add(&mut all.users, file.users);
-            add(&mut all.quotas, file.quotas);
-            add(&mut all.schemas, file.schemas);
-            add(&mut all.connectors, file.connectors);
-            all.schema_compatibility = all.schema_compatibility.or(file.schema_compatibility);
-            for (section, holders) in file.settings {
-                all.settings.entry(section).or_default().extend(holders);
-            }
-        }
-        all.owners.check_claims(all.names())?;
-        Ok(all)
     }
 }

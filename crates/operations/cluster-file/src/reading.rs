@@ -18,10 +18,10 @@ use security::sasl::scram::ITERATIONS;
 
 use crate::definitions::{
     Configured, Connector, DEFAULT_ENTITY, Definitions, ENTITY_KEYS, RESOURCE_KEYS, Reference,
-    SecretSource, Setting, Settings, Subject, Topic, User, VERSION, Version,
+    SecretSource, Setting, Subject, Topic, User, VERSION, Version,
 };
 use crate::ownership::{Heading, Owners, Section};
-use crate::settings::{self, DEFAULTS};
+use crate::settings::{self, DEFAULTS, Settings};
 use crate::yaml::{self, Content, Fields, Node};
 use crate::{Variables, spelling};
 

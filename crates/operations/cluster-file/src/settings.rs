@@ -1,11 +1,15 @@
 //! The settings that topics, groups, subscriptions and the whole cluster have.
 
+use std::collections::BTreeMap;
+
 use client::admin::{ConfigEntry, ConfigResource, ConfigResourceType, ConfigSource};
 use config::{ConfigKey, UpdateMode, Value};
 use protocol::Collect;
 
-use crate::definitions::Settings;
 use crate::ownership::Section;
+
+/// A value that is none returns its key to the cluster's default.
+pub(crate) type Settings = BTreeMap<String, Option<String>>;
 
 /// The sections whose objects consist only of settings.
 pub(crate) const SECTIONS: [(&str, Section); 3] = [

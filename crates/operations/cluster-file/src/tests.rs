@@ -246,7 +246,8 @@ fn two_files_cannot_claim_one_name() {
 #[test]
 fn a_variable_is_text_and_exists_only_in_version_2() {
     let file = "topics:\n  orders-${var.env}:\n    partitions: ${var.count}\n\
-                connectors:\n  c:\n    config:\n      connector.class: ${topic} $${var.x} ${var.text}\n";
+                connectors:\n  c:\n    config:\n      \
+                connector.class: ${topic} $${var.x} ${var.text}\n";
     let mut variables = Variables::default();
     variables.add_file("env: dev\ntext: 'a: [b'\nunused: 1").unwrap();
     variables.set("env", "prod");

@@ -17,11 +17,11 @@ use terminal::words::printable;
 
 use crate::definitions::{
     Configured, Connector, DEFAULT_ENTITY, DEFAULT_ITERATIONS, ENTITY_KEYS, RESOURCE_KEYS,
-    SecretSource, Setting, Settings, Subject, Topic, User, VERSION, Version,
+    SecretSource, Setting, Subject, Topic, User, VERSION, Version,
 };
 use crate::ownership::Section;
 use crate::portable::portable;
-use crate::settings::{DEFAULTS, SECTIONS, is_transient};
+use crate::settings::{DEFAULTS, SECTIONS, Settings, is_transient};
 use crate::yaml::{needs_escape, scalar};
 use crate::{State, spelling, variables};
 

@@ -44,7 +44,7 @@ pub fn is_secret_key(key: &str) -> bool {
 }
 
 /// Whether a value must be kept out of a file that people share. A key that its connector does not
-/// declare may mean anything, so its value counts as a secret unless Connect itself defines the key.
+/// declare may mean anything, so its value counts as a secret unless Connect defines the key.
 pub fn may_be_secret(key: &str, value: &str, declaration: Declaration) -> bool {
     let last_word = key.rsplit(['.', '_']).next().unwrap_or_default();
     let is_known = declaration == Declaration::Text || is_of_connect(key);

@@ -11,6 +11,7 @@
 
 mod content;
 pub mod decoder;
+mod error;
 pub mod json_text;
 pub mod line;
 pub mod search;
@@ -18,6 +19,7 @@ pub mod search;
 mod subjects;
 
 pub use content::{Content, Field};
+pub use error::RegistryError;
 pub use subjects::{Subject, Subjects};
 
 /// A key or a value that has a schema, as JSON.
@@ -30,11 +32,12 @@ pub struct WithSchema {
     pub schema_hash: std::sync::Arc<str>,
 }
 
-/// A failure of the schema registry. It is then unknown whether a record has a schema.
-#[derive(Debug, Clone, thiserror::Error)]
-#[error("{message}")]
-pub struct RegistryError {
-    pub message: String,
-    /// Whether the registry works, but the records have too many ids that it does not know.
-    pub has_unknown_ids: bool,
+/// A key or a value with a schema, as a line states it.
+struct Stated<'a> {
+    field: Field,
+    id: serde_json::Value,
+    /// The lines of 0.5.0 and handwritten lines have no hash.
+    hash: Option<String>,
+    json: Option<&'a str>,
+    bytes: Option<client::Bytes>,
 }

@@ -17,8 +17,8 @@ use schema::formats::{Frame, Schema};
 use schema::{Detector, ErrorKind, Format, Notation, Opened, Part, Registry, SchemaId};
 use serde_json::Value;
 
-use crate::line::{LineError, Stated};
-use crate::{Content, Field, RegistryError, WithSchema};
+use crate::error::LineError;
+use crate::{Content, Field, RegistryError, Stated, WithSchema};
 
 const HASH_BYTES: usize = 8;
 
@@ -168,10 +168,12 @@ impl Subjects {
         let source = id_of(&id).ok_or_else(invalid)?;
         let Some(own) = self.same_schema(subject, field, source, hash.as_deref())? else {
             return Err(LineError::Fatal(format!(
-                "the {field} has the schema {source} of its source, but the topic's consumers \
-                 expect a version of {topic}-{field}, and this registry has no equal schema there. \
-                 Add the schema with `klamm schemas register`, or copy all schemas with `klamm \
-                 schemas export` and `klamm schemas import`",
+                "the topic's consumers expect a version of {topic}-{field}, but no version in this \
+                 registry equals the schema of the {field}, which has the id {source} in its \
+                 source. Pipe the source's `klamm schemas get {topic}-{field} VERSION` into `klamm \
+                 schemas register {topic}-{field} - --type TYPE` for this cluster. If this \
+                 registry is empty, `klamm schemas export` and `klamm schemas import` copy all \
+                 schemas",
                 topic = record.topic
             )));
         };

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use client::{Bytes, Record};
 
-use crate::line::{LineError, Stated};
-use crate::{Content, Field, RegistryError, WithSchema};
+use crate::error::LineError;
+use crate::{Content, Field, RegistryError, Stated, WithSchema};
 
 /// Access to a schema registry, which this build cannot have.
 #[derive(Debug)]

@@ -3,12 +3,12 @@
 use std::io::{Read, Write};
 use std::net::TcpStream;
 use std::process::Stdio;
-use std::thread;
-use std::time::{Duration, Instant};
 
 use client::{Cluster, Producer, Record};
+use serde_json::json;
 
 use super::Machine;
+use crate::node::process::eventually;
 use crate::server_control::clusters::free_ports;
 
 /// Starts a cluster whose topic `orders` has the values `P-0` to `P-3` in each of three partitions.
@@ -19,7 +19,8 @@ fn with_orders(name: &str) -> Machine {
     for partition in 0..3 {
         let lines = (0..4).map(|offset| {
             let timestamp = net::clock::wall_ms() - (35 - offset * 10) * 60_000;
-            format!("{{\"key\":\"K{offset}\",\"value\":\"{partition}-{offset}\",\"timestamp\":{timestamp}}}\n")
+            let (key, value) = (format!("K{offset}"), format!("{partition}-{offset}"));
+            format!("{}\n", json!({"key": key, "value": value, "timestamp": timestamp}))
         });
         let produce = format!("produce orders --format json --partition {partition}");
         machine.pipe(String::from_iter(lines), &produce).succeeded();
@@ -102,11 +103,8 @@ fn brokers_export_the_lag_of_groups_and_the_space_of_disks() {
         let line = text.lines().find(|line| line.starts_with(name))?;
         line.rsplit(' ').next()?.parse::<f64>().ok()
     };
-    let deadline = Instant::now() + Duration::from_secs(90);
-    while value(r#"klamm_group_lag_records{group="billing",topic="orders"}"#) != Some(3.0) {
-        assert!(Instant::now() < deadline, "the lag is not exported");
-        thread::sleep(Duration::from_millis(500));
-    }
+    let lag = r#"klamm_group_lag_records{group="billing",topic="orders"}"#;
+    eventually(|| value(lag).filter(|records| *records == 3.0));
     assert!(value("klamm_group_lag_seconds{").is_some_and(|seconds| seconds >= 1500.0));
     assert!(value("klamm_log_directory_free_bytes{").is_some_and(|bytes| bytes > 0.0));
 }

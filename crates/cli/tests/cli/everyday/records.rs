@@ -50,7 +50,11 @@ fn a_refused_line_is_named_and_the_others_are_written() {
     assert!(ran.errors.contains("line 2: the topic is compacted"), "{ran:?}");
     assert!(ran.errors.contains("line 3: it has the unknown field valeu; did you mean value?"));
     assert_eq!(machine.out("consume prices --all"), "1\n");
-    machine.refuses("x\n", "produce elsewhere", "`klamm topics create elsewhere` creates it");
+    machine.refuses(
+        "x\n",
+        "produce elsewhere",
+        "`klamm topics create elsewhere --bootstrap-server",
+    );
 }
 
 #[test]

@@ -67,7 +67,8 @@ fn an_export_hides_no_topic_and_has_defaults_and_the_settings_of_groups() {
     let machine = Machine::start("teams-export", "");
     machine.out("topics create jobs cleanup.policy=compact");
     machine.pipe("queued\n", "produce jobs --key task-17").succeeded();
-    let file = "{version: 2, topics: {stripe-connect-status: {}}, defaults: {log.retention.ms: 90d}, \
+    let file = "{version: 2, topics: {stripe-connect-status: {}}, \
+                defaults: {log.retention.ms: 90d}, \
                 groups: {mail: {config: {share.record.lock.duration.ms: 45s}}}}";
     machine.pipe(file, "apply -").succeeded();
     let export = machine.out("export");

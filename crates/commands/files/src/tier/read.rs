@@ -188,8 +188,8 @@ impl Reader<'_> {
         let Some(objects) = self.out.objects() else {
             ensure!(
                 self.out.is_terminal() || !has_line_break(value),
-                "the value at offset {} has a line break, and would look like several records; pass \
-                 --output json",
+                "the value at offset {} has a line break, and would look like several records; \
+                 pass --output json",
                 record.offset
             );
             self.out.write_all(value)?;

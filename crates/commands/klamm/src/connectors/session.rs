@@ -42,7 +42,10 @@ macro_rules! options {
     ($($own:expr),*) => {{
         use $crate::connectors::session::{JSON, URL, USER};
         use target::https::{CA_FILE, TLS_CONFIG};
-        &[$($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG, JSON, OptionSpec::HELP]
+        &[
+            $($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG, JSON,
+            OptionSpec::HELP,
+        ]
     }};
 }
 pub(super) use options;

@@ -19,8 +19,8 @@ use crate::short::suggestion;
 pub(super) const URL: OptionSpec = OptionSpec::optional(
     "url",
     "URL",
-    "The registry. Default: that of the profile, $KLAMM_SCHEMA_REGISTRY_URL, that of the cluster on \
-     this machine, or else http://127.0.0.1:8081.",
+    "The registry. Default: that of the profile, $KLAMM_SCHEMA_REGISTRY_URL, that of the cluster \
+     on this machine, or else http://127.0.0.1:8081.",
 );
 pub(super) const USER: OptionSpec = OptionSpec::optional(
     "user",
@@ -35,7 +35,10 @@ macro_rules! options {
         use target::https::{CA_FILE, TLS_CONFIG};
         use $crate::schemas::session::{URL, USER};
         use terminal::arguments::OptionSpec;
-        &[$($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG, OptionSpec::HELP]
+        &[
+            $($own,)* target::PROFILE, target::BROKERS, URL, USER, CA_FILE, TLS_CONFIG,
+            OptionSpec::HELP,
+        ]
     }};
 }
 pub(super) use options;

@@ -2,8 +2,8 @@
 //!
 //! Invariants:
 //! - The exit code is 0 only if the brokers have acknowledged every line.
-//! - An invalid line is reported with its number, and the other lines are still written. If the user
-//!   must act first, for example to register a schema, the command stops at that line instead.
+//! - An invalid line is reported with its number, and the other lines are still written. If the
+//!   user must act first, for example to register a schema, the command stops at that line instead.
 
 use std::io::{self, IsTerminal};
 use std::process::ExitCode;
@@ -42,8 +42,8 @@ const FORMAT: OptionSpec = OptionSpec::optional(
     "format",
     "text|json",
     "With json, each line is an object with a value, and optionally a key, headers and a \
-     timestamp, as `klamm consume --format json` and the console's export write it. A copied record \
-     keeps its partition if both topics have equally many.",
+     timestamp, as `klamm consume --format json` and the console's export write it. A copied \
+     record keeps its partition if both topics have equally many.",
 );
 const KEEP_PARTITIONS: OptionSpec = OptionSpec::flag(
     "keep-partitions",
@@ -59,7 +59,8 @@ pub const CONTROL: Control = Control {
             has a schema, the lines are JSON and are encoded with it. Exits with 1 if any record \
             was refused. To copy records to another cluster: klamm consume orders --since 14:00 \
             --until 14:20 --format json --profile prod | klamm produce orders --format json \
-            --profile staging",
+            --profile staging. The topic and its schemas must exist there; schema ids are \
+            translated.",
     options: short_options![
         KEY,
         HEADER,
@@ -97,7 +98,11 @@ pub fn run(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
     super::run(&CONTROL, call, out, async |request, out| {
         let (cluster, name) = (request.target.connect().await?, &request.operands[0]);
         refuse_platform_topic(name, "`klamm console-producer` writes to it")?;
-        let advice = format!("; `klamm topics create {name}` creates it");
+        let advice = format!(
+            "; `klamm topics create {name} {}` creates it. For a copy, add -p with the source's \
+             number of partitions",
+            request.target.options()
+        );
         let partition_count = find_topic(&cluster, name, &advice).await?.partitions.len();
         cluster.disable_auto_creation([name.clone()]);
         let mut reader = reader(request, partition_count).await?;

@@ -68,8 +68,11 @@ async fn excess_bytes(
     let (starts, local_starts) =
         tokio::join!(list(OffsetSpec::Earliest), list(OffsetSpec::EarliestLocal));
     // Brokers before Kafka 3.5 refuse the second request, and have no object store.
-    let is_remote = |(partition, local): (&TopicPartition, &client::Result<Option<i64>>)| matches!((local, &starts[partition]), (Ok(local), Ok(start)) if local > start);
-    if local_starts.iter().any(is_remote) {
+    let is_remote = |partition| match (&local_starts[partition], &starts[partition]) {
+        (Ok(local), Ok(start)) => local > start,
+        _ => false,
+    };
+    if partitions.iter().any(is_remote) {
         return None;
     }
     let leaders = Vec::from_iter(topic.partitions.iter().filter_map(|it| it.leader).collect_set());

@@ -182,8 +182,8 @@ impl Planner<'_> {
         }
     }
 
-    /// An ACL belongs to the owner of its resource, because that team decides who has access. An ACL
-    /// for the cluster or for all names belongs to the owner of its user.
+    /// An ACL belongs to the owner of its resource, because that team decides who has access. An
+    /// ACL for the cluster or for all names belongs to the owner of its user.
     fn owns_acl(&self, acl: &AclBinding) -> bool {
         let (owners, name) = (&self.file.owners, acl.resource_name.as_str());
         let user = acl.principal.strip_prefix("User:").unwrap_or_default();

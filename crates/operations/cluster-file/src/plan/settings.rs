@@ -6,8 +6,8 @@ use inspection::topic_settings::{inherited_value, may_lose_records, with_units};
 use protocol::nearest::nearest;
 
 use super::{Action, Mode, Operation, Planner, Subject, transition};
-use crate::definitions::Settings;
 use crate::ownership::Section;
+use crate::settings::Settings;
 
 impl Planner<'_> {
     pub(super) fn plan_settings(&mut self, section: Section) {

@@ -22,12 +22,10 @@ mod reading;
 mod tests;
 mod writing;
 
-use client::Bytes;
 use serde::{Deserialize, Serialize};
 
-use crate::{Field, RegistryError};
-
-pub use placement::{Placement, UnclearPlacement};
+pub use crate::error::{LineError, UnclearPlacement};
+pub use placement::Placement;
 pub use reading::{Line, Reader, Schemas};
 pub use writing::{Origin, has_line_break, write, write_failure, write_headers};
 
@@ -47,31 +45,6 @@ pub enum State {
     Control,
 }
 
-/// The reason why a line does not become a record.
-#[derive(Debug, thiserror::Error)]
-pub enum LineError {
-    /// The fault is in this line, and later lines may be valid.
-    #[error("{0}")]
-    Invalid(String),
-    /// The user must act first. A copy should stop here, so that it can continue at this line.
-    #[error("{0}")]
-    Fatal(String),
-    #[error(transparent)]
-    Placement(#[from] UnclearPlacement),
-    #[error(transparent)]
-    Registry(#[from] RegistryError),
-}
-
-/// A key or a value with a schema, as a line states it.
-pub(crate) struct Stated<'a> {
-    pub(crate) field: Field,
-    pub(crate) id: serde_json::Value,
-    /// The lines of 0.5.0 and handwritten lines have no hash.
-    pub(crate) hash: Option<String>,
-    pub(crate) json: Option<&'a str>,
-    pub(crate) bytes: Option<Bytes>,
-}
-
 impl State {
     /// Whether a `read_committed` consumer receives the record.
     pub const fn is_committed(self) -> bool {
@@ -80,17 +53,5 @@ impl State {
 
     pub const fn is_control(self) -> bool {
         matches!(self, Self::CommitMarker | Self::AbortMarker | Self::Control)
-    }
-}
-
-impl LineError {
-    pub(crate) fn disagreement(name: impl std::fmt::Display) -> Self {
-        Self::Invalid(format!("{name} and {name}Base64 disagree; remove the one that is outdated"))
-    }
-
-    pub(crate) fn unexpected(own: &str, topic: &str, field: Field) -> Self {
-        Self::Invalid(format!(
-            "the {field} has {own}, but the topic's consumers expect a version of {topic}-{field}"
-        ))
     }
 }

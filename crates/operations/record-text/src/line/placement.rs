@@ -6,6 +6,8 @@
 
 use serde::Deserialize;
 
+use super::UnclearPlacement;
+
 /// The user's choice for the lines that name a partition.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -16,15 +18,6 @@ pub enum Placement {
     Keep,
     /// Ignore the partition of the line.
     Ignore,
-}
-
-/// A line names a partition, and the user must choose whether to keep it.
-#[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub enum UnclearPlacement {
-    #[error("the record is from a topic with {0} partitions, but this topic has {1}")]
-    OtherCount(usize, usize),
-    #[error("the line has a partition, but no partitionCount")]
-    NoCount,
 }
 
 impl Placement {

@@ -7,8 +7,8 @@ use serde_json::Value;
 
 use super::LineError::{self, Fatal, Invalid};
 use super::members::Members;
-use super::{Placement, State, Stated};
-use crate::{Content, Field, RegistryError, Subject, Subjects};
+use super::{Placement, State};
+use crate::{Content, Field, RegistryError, Stated, Subject, Subjects};
 
 /// The way in which a reader treats schemas.
 #[derive(Debug)]

@@ -50,7 +50,8 @@ impl Position {
             (_, Some(moment_ms), _) if !text.starts_with('+') => Self::Time(moment_ms),
             (_, _, Ok(offset)) => Self::Offset(offset),
             _ => bail!(
-                "--to takes start, end, an offset, a distance such as +1, or a time {}, not `{text}`",
+                "--to takes start, end, an offset, a distance such as +1, or a time {}, not \
+                 `{text}`",
                 moments::EXAMPLES
             ),
         })

@@ -33,7 +33,8 @@ const TO: OptionSpec = OptionSpec::optional(
     "to",
     "POSITION",
     "start, end, or a time such as 2h, 14:00 or 2027-01-31T08:00Z. For one partition, also an \
-     offset, or a distance such as +1 or -100. TOPIC:0=501,1=17 lists offsets, and can be repeated.",
+     offset, or a distance such as +1 or -100. TOPIC:0=501,1=17 lists offsets, and can be \
+     repeated.",
 );
 const FILE: OptionSpec = OptionSpec::optional(
     "from-file",
@@ -104,6 +105,8 @@ pub fn seek(call: &Call, out: &mut dyn Output) -> Result<ExitCode> {
             seek.print_undo(&plan, target);
             seek.commit(plan).await?;
         }
+        let outcome = if values.has(DRY_RUN.long) { "This dry run did not move" } else { "Moved" };
+        out.heading(&format!("{outcome} the group {id}."))?;
         Ok(ExitCode::SUCCESS)
     })
 }
