@@ -40,7 +40,7 @@ test("a topic is created, grown, configured and deleted", async (t) => {
   await apply(page, "invoices");
   await visit(page, "/topic/config", { topic: "invoices", filter: "retention" });
   await begin(page, "Edit retention.ms", { "retention.ms": "soon" });
-  await see(page.getByRole("alert"), "Invalid value soon");
+  await see(page.getByRole("alert"), "not `soon`");
   await fill(page, { "retention.ms": 3_600_000 });
   await click(page, "Review");
   await see(page, "can delete existing records");

@@ -39,14 +39,14 @@ test("forms take durations with units", async (t) => {
 });
 
 test("a group that was rewound by an hour is not growing", async (t) => {
-  await createTopic("replayed", 1);
-  await act("produce_at", "replayed", 0, [120, 30, 20].map((it) => Date.now() - it * 60_000));
-  await act("commit", "rewinder", "replayed", [3]);
+  await createTopic("hourly", 1);
+  await act("produce_at", "hourly", 0, [120, 30, 20].map((it) => Date.now() - it * 60_000));
+  await act("commit", "rewinder", "hourly", [3]);
   const page = await open(t, server, "/group?id=rewinder");
   await see(page, "Caught up");
   await page.waitForTimeout(6000);
   await begin(page, "Reset offsets", { "Reset to": "An hour ago" });
-  assert.deepEqual(await preview(page), ["replayed-0: 3 → 1"]);
+  assert.deepEqual(await preview(page), ["hourly-0: 3 → 1"]);
   await page.keyboard.type("rewinder\n");
   await see(page, /^(Steady|Not consuming|Growing by.*)$/);
   assert.equal(await page.getByText("Growing by").count(), 0);

@@ -69,7 +69,11 @@ impl Target {
                     // A profile ignores the variable, which may be left over from work on another
                     // cluster.
                     let variable = service.variable("URL").filter(|_| source == Source::Addresses);
-                    add_service(profile, service, given.or(variable).or(local_url));
+                    let url = match given {
+                        Some(given) => Some(given),
+                        None => variable_or_local(service, variable, local_url)?,
+                    };
+                    add_service(profile, service, url);
                 }
             }
         }
@@ -121,13 +125,19 @@ impl Target {
             Some(own) => Some(services::at(service, &own.url, given)),
             None => services::named(&target, service, given)?,
         };
-        let local = || target.local_broker()?.url_of(service);
-        let unnamed = || {
-            let variable = variable.filter(|_| source == Source::Addresses);
-            let is_guess = !names_cluster && source != Source::DefaultProfile;
-            variable.or_else(local).or(is_guess.then(|| default_url.to_owned()))
+        let endpoint = match named {
+            Some(named) => Some(named),
+            None => {
+                let variable = variable.filter(|_| source == Source::Addresses);
+                let local = target.local_broker().and_then(|broker| broker.url_of(service));
+                // Without an address or a profile, the variable itself selects the service.
+                let local = local.filter(|_| names_cluster || variable.is_none());
+                let is_guess = !names_cluster && source != Source::DefaultProfile;
+                let url = variable_or_local(service, variable, local)?;
+                let url = url.or(is_guess.then(|| default_url.to_owned()));
+                url.map(|url| services::at(service, &url, given))
+            }
         };
-        let endpoint = named.or_else(|| Some(services::at(service, &unnamed()?, given)));
         let endpoint = endpoint.with_context(|| target.lacking(service))?;
         target.service_name = Some(format!("the {} at {}", service.name(), shown(&endpoint.url)));
         Ok((target, endpoint))
@@ -164,6 +174,28 @@ impl Target {
             None => format!("{} has no {kind} on this machine; pass --url", self.name()),
         }
     }
+}
+
+/// Chooses between the URL of a service's variable and the URL of the cluster's own local service.
+/// One host has several names, so only different ports show that the two are different services.
+fn variable_or_local(
+    service: Service,
+    variable: Option<String>,
+    local: Option<String>,
+) -> Result<Option<String>> {
+    if let (Some(variable), Some(local)) = (&variable, &local) {
+        let port = |url| shown(url).split('/').next()?.rsplit_once(':').map(|(_, port)| port);
+        ensure!(
+            port(variable) == port(local),
+            "{} names {}, but the {} of this cluster is at {}; unset the variable, or name the \
+             URL with an option",
+            service.variable_name("URL"),
+            shown(variable),
+            service.name(),
+            shown(local)
+        );
+    }
+    Ok(variable.or(local))
 }
 
 /// Returns a URL without its scheme and its credentials.

@@ -57,6 +57,8 @@ pub struct Definitions {
     /// The objects of the sections that have only settings.
     pub(crate) settings: BTreeMap<Section, BTreeMap<String, Configured>>,
     pub(crate) owners: Owners,
+    /// The ACLs that look like typing errors, each with the refusal to create it.
+    pub(crate) doubtful_acls: BTreeMap<AclBinding, String>,
 }
 
 /// A group, a metrics subscription, or the cluster-wide defaults.
@@ -73,6 +75,8 @@ pub(crate) struct Topic {
     pub(crate) partitions: Option<i32>,
     pub(crate) replicas: Option<i16>,
     pub(crate) config: Settings,
+    /// Whether the file has a retention of less than a second as a bare number.
+    pub(crate) lacks_retention_unit: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -209,6 +213,7 @@ impl Definitions {
             all.owners.extend(file.owners)?;
             add(&mut all.topics, file.topics);
             add(&mut all.acls, file.acls);
+            all.doubtful_acls.extend(file.doubtful_acls);
             add(&mut all.users, file.users);
             add(&mut all.quotas, file.quotas);
             add(&mut all.schemas, file.schemas);
@@ -291,7 +296,7 @@ pub(crate) fn quota_name(entity: &ClientQuotaEntity) -> String {
     Vec::from_iter(parts).join(",")
 }
 
-/// Returns the user of a quota, and then its client id or its address.
+/// Returns the name by which a quota falls into a prefix: its user, or else its other name.
 pub(crate) fn client_names(entity: &ClientQuotaEntity) -> Vec<&str> {
-    entity.0.values().rev().filter_map(Option::as_deref).collect()
+    entity.0.values().rev().filter_map(Option::as_deref).take(1).collect()
 }

@@ -9,7 +9,7 @@ use client::admin::{
     AclBinding, AclOperation, AclPermission, ClientQuotaEntity, PatternType, ResourceType,
     ScramMechanism,
 };
-use inspection::topic_settings::without_units;
+use inspection::topic_settings::{lacks_unit, without_units};
 use protocol::nearest::nearest;
 use protocol::topic::TopicName;
 use schema_formats::{Format, Level};
@@ -74,9 +74,12 @@ pub fn read(text: &str, path: &Path, variables: &mut Variables) -> Result<Defini
         return Err(node.error(format!("{key} needs `version: {VERSION}`")));
     }
     let fields = root.fields(&known)?;
+    let (acls, doubts) = fields.read("acls", acls)?.unzip();
+    let doubts = doubts.into_iter().flatten();
     let mut file = Definitions {
+        doubtful_acls: doubts.map(|(acl, it)| (acl, format!("{}: {it}", path.display()))).collect(),
         topics: fields.read("topics", |node| by_name(node, topic))?,
-        acls: fields.read("acls", acls)?,
+        acls,
         users: fields.read("users", |node| by_name(node, |_, it| user(it, directory)))?,
         quotas: fields.read("quotas", quotas)?,
         schema_compatibility: fields.read("schemaCompatibility", level)?,
@@ -152,7 +155,9 @@ fn by_name<T>(node: &Node, read: impl Fn(&str, &Node) -> Result<T>) -> Result<BT
 fn topic(name: &str, node: &Node) -> Result<Topic> {
     name.parse::<TopicName>().map_err(|error| node.error(error))?;
     let fields = node.fields(&["partitions", "replicas", "config"])?;
+    let mut typed = fields.get("config").and_then(|it| it.entries().ok()).into_iter().flatten();
     Ok(Topic {
+        lacks_retention_unit: typed.any(|(key, it)| it.text().is_ok_and(|it| lacks_unit(key, it))),
         line: node.line,
         partitions: fields.read("partitions", count)?,
         replicas: fields.read("replicas", count)?,
@@ -160,12 +165,13 @@ fn topic(name: &str, node: &Node) -> Result<Topic> {
     })
 }
 
-fn acls(node: &Node) -> Result<BTreeSet<AclBinding>> {
+/// Returns all ACLs, and the likely typing errors among them with their messages.
+fn acls(node: &Node) -> Result<(BTreeSet<AclBinding>, BTreeMap<AclBinding, anyhow::Error>)> {
     let prefixed = RESOURCE_KEYS.map(|(key, _)| format!("{key}Prefix"));
     let mut known = vec!["principal", "host", "allow", "deny", "literal"];
     known.extend(RESOURCE_KEYS.map(|(key, _)| key));
     known.extend(prefixed.iter().map(String::as_str).filter(|key| *key != "clusterPrefix"));
-    let mut bindings = BTreeSet::new();
+    let (mut bindings, mut doubts) = (BTreeSet::new(), BTreeMap::new());
     for item in node.items()? {
         let fields = item.fields(&known)?;
         let (resources, operations) = (resources(&fields)?, operations(&fields)?);
@@ -188,15 +194,15 @@ fn acls(node: &Node) -> Result<BTreeSet<AclBinding>> {
                 };
                 binding.validate(true).map_err(|error| item.error(error))?;
                 if let Some(advice) = spelling::mistake(&binding).filter(|_| !is_literal) {
-                    return Err(item.error(format!(
-                        "{advice}. If you mean exactly this, add `literal: true`"
-                    )));
+                    let message =
+                        format!("{advice}. If you mean exactly this, add `literal: true`");
+                    doubts.insert(binding.clone(), item.error(message));
                 }
                 bindings.insert(binding);
             }
         }
     }
-    Ok(bindings)
+    Ok((bindings, doubts))
 }
 
 fn resources<'a>(fields: &Fields<'a>) -> Result<Vec<(ResourceType, PatternType, &'a str)>> {

@@ -66,7 +66,6 @@ fn an_error_names_its_line_and_no_secret() {
         ("version: 2\nowns:\n", "line 2: list at least one prefix"),
         ("version: 2\nowns: shop.*\n", "line 2: write a prefix without *"),
         ("version: 2\ntopics:\n  a-${var.x}:\n", "line 3: the variable x has no value"),
-        ("acls: [{principal: 'User:a', deny: Read, topic: shop.*}]", "write `topicPrefix: shop.`"),
         ("acls: [{principal: 'User:a', deny: Read, groupPrefix: a*}]", "write `groupPrefix: a`"),
         ("acls: [{principal: 'user:billing', deny: Read, topic: a}]", "write User:billing"),
         ("acls: [{principal: 'User:shop-*', deny: Read, topic: a}]", "no pattern such as shop-*"),
@@ -287,4 +286,61 @@ acls: [{principal: 'user:a', allow: Read, topic: 'shop.*', literal: true}]",
     assert!(
         plan(&text, &State::default(), Mode::Update).starts_with("+ topic a: retention.ms 1h\n")
     );
+}
+
+#[test]
+fn a_file_with_prefixes_removes_nothing_outside_them_and_hides_nothing_inside_them() {
+    let mut cluster = state(
+        "version: 2
+defaults: {num.io.threads: 9, max.connections.per.ip: 100}
+topics: {pay: {config: {flush.ms: 1h}}, shop-x-changelog: {}}
+users: {shop-u: {password: {env: P}}}
+quotas: [{user: ops, clientId: shop-cli, producer_byte_rate: 1}]
+acls:
+  - {principal: 'User:shop-u', deny: Delete, topic: '*'}
+  - {principal: 'User:shop-u', allow: IdempotentWrite, cluster: true}
+  - {principal: 'User:*', allow: All, topicPrefix: shop-}",
+    );
+    cluster.owners.insert("shop-x-changelog".to_owned(), TopicOwner::Streams);
+    let shop = "owns: shop-\ndefaults: {num.io.threads: 9}\ntopics: {pay: {}}\n\
+                users: {shop-u: {password: {env: P}}}\nquotas: []\nacls: []";
+    for mode in [Mode::Update, Mode::Prune] {
+        let plan = Plan::new(&combined(&[shop]).unwrap(), &cluster, mode);
+        assert!(plan.changes.is_empty(), "{plan:?}");
+        assert!(plan.drift.iter().any(|it| it.starts_with("ACL User:*: Allow All")), "{plan:?}");
+        assert!(plan.notes[0].contains("shop-x-changelog"), "{plan:?}");
+    }
+}
+
+#[test]
+fn a_likely_typing_error_is_refused_only_for_a_new_object() {
+    let file = "topics: {a: {config: {retention.ms: 7}}}\n\
+                acls: [{principal: 'User:a', allow: Read, topic: 'shop.*'}]";
+    let refusals = |file: &str| Plan::new(&parse(file), &State::default(), Mode::Update).refusals;
+    let [topic, acl] = &refusals(file)[..] else { panic!("{:?}", refusals(file)) };
+    assert!(topic.contains("write 7d, or 7ms") && acl.contains("`topicPrefix: shop.`"));
+    assert_eq!(plan(file, &state(file), Mode::Prune), "");
+    assert_eq!(refusals(&write(&state(file))), [""; 0]);
+}
+
+#[test]
+fn a_version_after_the_last_listed_one_is_drift() {
+    let cluster = state(&subject("s", &["int", "long"]));
+    let check =
+        |types| plan(&format!("version: 2\n{}", subject("s", types)), &cluster, Mode::Update);
+    assert_eq!(check(&["int"]), "subject s has version 2, which the file lacks");
+    assert_eq!(check(&["long"]), "");
+}
+
+#[test]
+fn a_file_of_variables_never_falls_back_to_a_default_by_mistake() {
+    assert!(Variables::default().add_file("partitions:").is_err());
+    let file = "{version: 2, variables: {partitions: 3}, \
+                topics: {a: {partitions: '${var.partitions}'}}}";
+    for (values, is_accepted) in [("partition: 6", false), ("region: eu", true)] {
+        let mut variables = Variables::default();
+        variables.add_file(values).unwrap();
+        crate::read(file, Path::new(""), &mut variables).unwrap();
+        assert_eq!(variables.check_all_used().is_ok(), is_accepted, "{values}");
+    }
 }

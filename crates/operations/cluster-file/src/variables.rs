@@ -6,7 +6,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
+use protocol::nearest::nearest;
 
 use crate::yaml::{self, Content, Node};
 
@@ -21,6 +22,8 @@ pub struct Variables {
     used: BTreeSet<String>,
     /// The names of [`Self::set`], which must be used.
     explicit: BTreeSet<String>,
+    /// The names for which a file has used its own default.
+    defaulted: BTreeSet<String>,
 }
 
 impl Variables {
@@ -35,19 +38,30 @@ impl Variables {
     /// # Errors
     /// Fails if the text is not such a file.
     pub fn add_file(&mut self, text: &str) -> Result<()> {
-        self.given.extend(values_of(&yaml::parse(text)?)?);
+        let root = yaml::parse(text)?;
+        let is_empty = |(_, value): &&(String, Node)| matches!(value.content, Content::Null);
+        if let Some((name, value)) = root.entries()?.iter().find(is_empty) {
+            return Err(value.error(format!("{name:.80} has no value; write \"\" for empty text")));
+        }
+        self.given.extend(values_of(&root)?);
         Ok(())
     }
 
     /// Finds a misspelled name, for which a file would silently use its default.
     ///
     /// # Errors
-    /// Fails if no file has used a variable of [`Self::set`].
+    /// Fails if no file has used a variable of [`Self::set`], or if an unused name resembles a
+    /// variable that has got its default.
     pub fn check_all_used(&self) -> Result<()> {
-        match self.explicit.difference(&self.used).next() {
-            Some(name) => bail!("no file of version 2 uses {START}{name}}}"),
-            None => Ok(()),
+        for name in self.given.keys().filter(|name| !self.used.contains(*name)) {
+            ensure!(!self.explicit.contains(name), "no file of version 2 uses {START}{name}}}");
+            if let Some(similar) = nearest(name, self.defaulted.iter().map(String::as_str)) {
+                bail!(
+                    "no file uses {START}{name}}}; correct it to {similar}, or set {similar} too"
+                );
+            }
         }
+        Ok(())
     }
 
     /// Replaces the variables in a file. `defaults` is the file's section `variables`.
@@ -105,6 +119,7 @@ impl Variables {
             };
             replaced += value;
             self.used.insert(name.to_owned());
+            self.defaulted.extend((!self.given.contains_key(name)).then(|| name.to_owned()));
             rest = after;
         }
         Ok(replaced + rest)

@@ -91,6 +91,25 @@ pub(crate) async fn find<R>(
     (found, failure)
 }
 
+/// Returns the offset of the next record that a `read_committed` consumer at `offset` receives, or
+/// `None` if the partition has no such record.
+///
+/// # Errors
+/// Fails if the leader does not respond, or if too many aborted records follow the offset.
+pub async fn next_record_offset(
+    admin: &Admin,
+    partition: &TopicPartition,
+    offset: i64,
+) -> anyhow::Result<Option<i64>> {
+    let positions = [(partition.clone(), vec![Position { reader: (), offset }])].into();
+    let leader = admin.cluster().metadata().leader(&partition.topic, partition.partition);
+    match find(admin, positions, |_| leader).await {
+        (found, _) if !found.is_empty() => Ok(found[0].2.map(|batch| batch.offset)),
+        (_, Some(error)) => Err(error.into()),
+        _ => anyhow::bail!("no record of {partition} was found near offset {offset}"),
+    }
+}
+
 async fn fetch<R>(
     admin: &Admin,
     leader_id: i32,

@@ -29,6 +29,7 @@ use std::fmt;
 use std::time::Duration;
 
 pub use anyhow::Error;
+pub use first_batches::next_record_offset;
 pub use state::*;
 
 /// The timeout after which a node is reported as unresponsive.

@@ -29,7 +29,9 @@ pub fn without_units(key: &str, value: &str) -> Result<String> {
 
 /// The value of a setting with the largest unit that divides it, as [`without_units`] reads it.
 pub fn with_units(key: &str, value: &str) -> String {
-    let units: &[(&str, i64)] = if key.ends_with(".ms") {
+    let units: &[(&str, i64)] = if lacks_unit(key, value) {
+        &[("ms", 1)]
+    } else if key.ends_with(".ms") {
         &[("d", 86_400_000), ("h", 3_600_000), ("m", 60_000), ("s", 1000)]
     } else if key.ends_with(".bytes") || key.ends_with("_byte_rate") {
         &[("TiB", 1 << 40), ("GiB", 1 << 30), ("MiB", 1 << 20), ("KiB", 1 << 10)]

@@ -40,4 +40,6 @@ struct Stated<'a> {
     hash: Option<String>,
     json: Option<&'a str>,
     bytes: Option<client::Bytes>,
+    /// Whether a program has written the line for a record that it has read.
+    is_copy: bool,
 }

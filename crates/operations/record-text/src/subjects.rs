@@ -161,12 +161,17 @@ impl Subjects {
     pub(crate) fn copy(
         &self,
         subject: &Subject,
-        Stated { field, id, hash, json, bytes }: Stated<'_>,
+        stated: Stated<'_>,
         record: &mut Record,
     ) -> Result<(), LineError> {
+        let Stated { field, ref id, ref hash, json, .. } = stated;
         let invalid = || LineError::Invalid(format!("{field}SchemaId is not a schema id"));
-        let source = id_of(&id).ok_or_else(invalid)?;
-        let Some(own) = self.same_schema(subject, field, source, hash.as_deref())? else {
+        let source = id_of(id).ok_or_else(invalid)?;
+        let own = match json.filter(|_| hash.is_none() && stated.is_copy) {
+            Some(json) => self.fitting_schema(subject, (&stated, json), source, record)?,
+            None => self.same_schema(subject, field, source, hash.as_deref())?,
+        };
+        let Some(own) = own else {
             return Err(LineError::Fatal(format!(
                 "the topic's consumers expect a version of {topic}-{field}, but no version in this \
                  registry equals the schema of the {field}, which has the id {source} in its \
@@ -177,7 +182,17 @@ impl Subjects {
                 topic = record.topic
             )));
         };
-        let Some(bytes) = bytes else {
+        self.set(&stated, (source, own), record)
+    }
+
+    /// Sets a field with the id `own`, which takes the place of the id `source`.
+    fn set(
+        &self,
+        &Stated { field, json, ref bytes, .. }: &Stated<'_>,
+        (source, own): (SchemaId, SchemaId),
+        record: &mut Record,
+    ) -> Result<(), LineError> {
+        let Some(bytes) = bytes.clone() else {
             // An id in a header would take precedence over the id in the new bytes.
             record.headers.retain(|header| header.key != field.schema_header());
             let encoded = self.encode(own, json.unwrap_or("null"));
@@ -192,6 +207,30 @@ impl Subjects {
             Some(decoded) if is_same_json(&decoded.json, json) => Ok(()),
             _ => Err(LineError::disagreement(field)),
         }
+    }
+
+    /// The lines of 0.5.0 do not identify their schema. This returns the id of a version with which
+    /// the field reads back as exactly the line's JSON.
+    fn fitting_schema(
+        &self,
+        subject: &Subject,
+        (stated, json): (&Stated<'_>, &str),
+        source: SchemaId,
+        record: &Record,
+    ) -> Result<Option<SchemaId>, RegistryError> {
+        let unchanged = self.same_schema(subject, stated.field, source, None)?;
+        for own in unchanged.into_iter().chain(subject.ids_like(source)) {
+            let mut trial = record.clone();
+            let decoded = match self.set(stated, (source, own), &mut trial) {
+                Ok(()) => self.decode(&record.topic, &trial, stated.field)?,
+                Err(LineError::Registry(error)) => return Err(error),
+                Err(_) => None,
+            };
+            if decoded.is_some_and(|decoded| is_same_json(&decoded.json, json)) {
+                return Ok(Some(own));
+            }
+        }
+        Ok(None)
     }
 
     /// Returns the id in this registry of the schema that has the id `source` in a line.

@@ -103,6 +103,21 @@ fn a_copy_to_another_registry_replaces_only_the_schema_id() {
         assert_eq!(original.0.len(), 200);
         assert!(original.0 == copied.0 && original.1 != copied.1, "{topic}");
     }
+
+    // The target would decode the source's id 1 with its schema that has the fields swapped.
+    target.out("topics create plain -p 2");
+    let raw = source.out("consume avsc --all --format json --raw");
+    target.refuses(&raw, "produce plain --format json", "does not say of which schema");
+    // A line of 0.5.0 has no hash, so the data must fit a version exactly.
+    let old = |value: &str| format!(r#"{{"offset":0,"value":{value},"valueSchemaId":1}}"#);
+    target.pipe(old(r#"{"a":1,"b":2}"#), "produce avsc --format json").succeeded();
+    target.refuses(&old(r#"{"a":1,"c":2}"#), "produce avsc --format json", "no version");
+
+    let registry = &source.run("cluster status --output json").objects()[1]["url"];
+    let mut command = target.command(&format!("produce avsc -b {}", target.address));
+    command.env("KLAMM_SCHEMA_REGISTRY_URL", registry.as_str().unwrap());
+    let ran = crate::program::Ran::from(command.output().unwrap());
+    assert!(ran.errors.contains("unset the variable"), "{ran:?}");
 }
 
 #[test]

@@ -86,6 +86,24 @@ async fn reading_all_records_waits_for_an_open_transaction() {
     assert_eq!(consumer.wait_with_output().unwrap().stdout, b"later\n");
 }
 
+#[tokio::test(flavor = "multi_thread")]
+async fn a_step_forward_skips_a_record_and_not_a_transaction_marker() {
+    let machine = Machine::start("incident-marker", "");
+    machine.out("topics create orders -p 1");
+    let cluster = Cluster::builder(&machine.address).build().unwrap();
+    let producer = Producer::builder(&cluster).transactional_id("checkout").build().unwrap();
+    producer.init_transactions().await.unwrap();
+    for value in ["first", "poison", "last"] {
+        producer.begin_transaction().unwrap();
+        producer.send_and_wait(Record::new("orders", value)).await.unwrap();
+        producer.commit_transaction().await.unwrap();
+    }
+    machine.out("consume orders -g billing --all");
+    machine.out("groups seek billing --to 1");
+    machine.out("groups seek billing --to +1");
+    assert_eq!(machine.out("consume orders -g billing --all"), "last\n");
+}
+
 #[test]
 fn brokers_export_the_lag_of_groups_and_the_space_of_disks() {
     let address = format!("127.0.0.1:{}", free_ports());
@@ -115,5 +133,8 @@ fn a_retention_that_deletes_records_now_needs_a_confirmation() {
     machine.refuses("", "topics set orders retention.ms=7", "for days, write 7d");
     machine.refuses("", "topics set orders retention.ms=20m", "6 records");
     machine.out("topics set orders retention.ms=1h retention.bytes=10Gi");
-    machine.out("topics set orders retention.ms=20m --yes");
+    machine.out("topics set orders cleanup.policy=compact");
+    machine.out("topics set orders retention.ms=20m");
+    machine.refuses("", "topics set orders cleanup.policy=delete", "6 records");
+    machine.out("topics set orders cleanup.policy=delete --yes");
 }

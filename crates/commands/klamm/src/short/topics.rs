@@ -217,11 +217,19 @@ async fn change(
         lasting.push(format!("change {risky} of {name}, which can delete records,"));
     }
     lasting.extend(total.map(|_| format!("add partitions to {name}, which cannot be undone,")));
+    let after = |key: &str| match differences.iter().find(|it| it.key == key) {
+        Some(difference) => difference.after.clone(),
+        None => entries.iter().find(|entry| entry.name == key)?.value.clone(),
+    };
+    let is_changed = |key: &str| differences.iter().filter(is_risky).any(|it| it.key == key);
     let mut losses = Vec::new();
-    for Difference { key, after, .. } in differences.iter().filter(is_risky) {
-        losses.extend(
-            retention::loss(&admin, &topic, key, after.as_deref().unwrap_or_default()).await,
-        );
+    // A retention applies only with the policy `delete`, and takes effect when that is added.
+    if after("cleanup.policy").is_none_or(|policy| policy.contains("delete")) {
+        let keys = ["retention.ms", "retention.bytes"].into_iter();
+        for key in keys.filter(|key| is_changed(key) || is_changed("cleanup.policy")) {
+            let value = after(key).unwrap_or_default();
+            losses.extend(retention::loss(&admin, &topic, key, &value).await);
+        }
     }
     match (losses.is_empty(), lasting.is_empty()) {
         (false, _) => target.insist(&losses.join(" and "))?,

@@ -96,6 +96,8 @@ impl Planner<'_> {
         let existing = self.state.definitions.acls.as_ref();
         for acl in self.file.acls.iter().flatten() {
             if existing.is_none_or(|existing| !existing.contains(acl)) {
+                // An ACL that the cluster already has is no typing error of the file.
+                self.plan.refusals.extend(self.file.doubtful_acls.get(acl).cloned());
                 let operation = Operation::CreateAcl(acl.clone());
                 self.add(
                     Action::Create,
@@ -119,7 +121,15 @@ impl Planner<'_> {
             if acl.permission == AclPermission::Allow
                 && (is_of_platform || needed.contains(acl.principal.as_str()))
             {
-                spared.insert(acl.principal.as_str());
+                match self.is_foreign_grant(acl) {
+                    true => self.plan.drift.push(format!(
+                        "ACL {}: {} is not in the file; you may depend on it, so only `klamm acls \
+                         --remove` deletes it",
+                        acl.principal,
+                        rule(acl)
+                    )),
+                    false => _ = spared.insert(acl.principal.as_str()),
+                }
             } else {
                 let operation = Operation::DeleteAcl(acl.clone());
                 self.add(
@@ -182,8 +192,18 @@ impl Planner<'_> {
         }
     }
 
-    /// An ACL belongs to the owner of its resource, because that team decides who has access. An
-    /// ACL for the cluster or for all names belongs to the owner of its user.
+    /// Whether an ACL that a pruning spares still gives access to the names of a file.
+    fn is_foreign_grant(&self, acl: &AclBinding) -> bool {
+        let (owners, name) = (&self.file.owners, acl.resource_name.as_str());
+        acl.resource_type != ResourceType::Cluster
+            && (owners.claiming(name).is_some()
+                || acl.resource_type == ResourceType::Topic
+                    && self.is_complete(Section::Topics, name))
+    }
+
+    /// An ACL belongs to the owner of its resource, because that team decides who has access. No
+    /// prefix owns an ACL for the cluster or for all names. A file without prefixes also owns the
+    /// unclaimed ACLs of its users.
     fn owns_acl(&self, acl: &AclBinding) -> bool {
         let (owners, name) = (&self.file.owners, acl.resource_name.as_str());
         let user = acl.principal.strip_prefix("User:").unwrap_or_default();
@@ -191,13 +211,11 @@ impl Planner<'_> {
         let is_topic =
             (acl.resource_type, acl.pattern_type) == (ResourceType::Topic, PatternType::Literal);
         let of_topic = owners.listing(Section::Topics, name).filter(|_| is_topic);
-        let of_user = owners.listing(Section::Users, user).filter(|file| {
-            is_general || file.prefixes.is_empty() && owners.claiming(name).is_none()
-        });
-        of_topic
-            .or(of_user)
-            .is_some_and(|file| file.is_complete && file.sections.contains(&Section::Acls))
-            || self.covers(Section::Acls, &[if is_general { user } else { name }])
+        let of_user = owners.listing(Section::Users, user);
+        let of_user = of_user.filter(|_| is_general || owners.claiming(name).is_none());
+        let listing = of_topic.or(of_user).filter(|file| file.prefixes.is_empty());
+        listing.is_some_and(|file| file.is_complete && file.sections.contains(&Section::Acls))
+            || self.covers(Section::Acls, &Vec::from_iter((!is_general).then_some(name)))
     }
 
     /// The brokers have ClusterAction. The caller changes ACLs, so it has Alter on the cluster or

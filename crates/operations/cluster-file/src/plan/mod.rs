@@ -126,7 +126,6 @@ impl Plan {
                 format!("{} is not in the file; --prune deletes it", &named["- ".len()..])
             });
             plan.drift.extend(deletions);
-            plan.notes.clear();
         }
         plan
     }
@@ -196,10 +195,17 @@ impl<'a> Planner<'a> {
         Vec::new()
     }
 
-    /// Whether the settings that the file does not list for this object are removed.
+    /// Whether the settings that the file does not list for this object are removed. A file with
+    /// prefixes removes nothing outside them.
     fn is_complete(&self, section: Section, name: &str) -> bool {
+        // The name of a quota starts with the kind of its entity, such as `user=`.
+        let own =
+            name.split_once('=').filter(|_| section == Section::Quotas).map_or(name, |it| it.1);
+        let is_claimed = section != Section::Defaults && self.file.owners.claiming(own).is_some();
+        let listing = self.file.owners.listing(section, name);
         self.mode != Mode::CreateMissing
-            && self.file.owners.listing(section, name).is_some_and(|file| file.is_complete)
+            && listing
+                .is_some_and(|file| file.is_complete && (is_claimed || file.prefixes.is_empty()))
     }
 
     /// Whether the files are responsible for an object that they do not list.

@@ -99,6 +99,27 @@ impl<'a> Planner<'a> {
                     break;
                 }
             }
+            self.report_later_versions(&cache, name, wanted);
+        }
+    }
+
+    /// A file may omit the early versions of a subject, but its last version should be the latest.
+    fn report_later_versions(&mut self, cache: &Cache, name: &str, wanted: &Subject) {
+        let numbers = (0..wanted.versions.len()).map(|index| {
+            match cache.get(&(name.to_owned(), Target::Listed(index)))?.as_ref().ok()?.target {
+                Target::Registered(number) => Some(number),
+                Target::Listed(_) => None,
+            }
+        });
+        let listed = numbers.collect::<Option<Vec<_>>>().and_then(|all| all.into_iter().max());
+        let latest = self.registered(name).and_then(|subject| subject.versions.last()?.number);
+        if let Some((listed, latest)) = listed.zip(latest)
+            && listed < latest
+            && self.is_complete(KIND, name)
+        {
+            self.plan
+                .drift
+                .push(format!("subject {name} has version {latest}, which the file lacks"));
         }
     }
 

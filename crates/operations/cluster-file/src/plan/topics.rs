@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use client::admin::NewTopic;
 use inspection::topic_owner::TopicOwner;
-use inspection::topic_settings::{lacks_unit, with_units};
+use inspection::topic_settings::with_units;
 use protocol::Collect;
 
 use super::{Action, Mode, Operation, Planner};
@@ -75,15 +75,13 @@ impl Planner<'_> {
         details.extend(wanted.replicas.map(|count| format!("replicas {count}")));
         details
             .extend(topic.configs.iter().map(|(key, it)| format!("{key} {}", with_units(key, it))));
-        let loses_records = topic.configs.iter().any(|(key, value)| lacks_unit(key, value));
-        let change = self.add(
-            Action::Create,
-            (KIND, name, wanted.line),
-            details,
-            Operation::CreateTopic(topic),
-        );
-        change.can_lose_records = loses_records;
-        change.details.extend(loses_records.then(|| "the retention is in milliseconds".to_owned()));
+        let subject = (KIND, name, wanted.line);
+        if wanted.lacks_retention_unit && self.mode != Mode::CreateMissing {
+            let value = &topic.configs["retention.ms"];
+            let reason = format!("retention.ms is in milliseconds; write {value}d, or {value}ms");
+            self.refuse(subject, reason);
+        }
+        self.add(Action::Create, subject, details, Operation::CreateTopic(topic));
     }
 
     fn resize_topic(&mut self, name: &str, wanted: &Topic, current: &Topic) {

@@ -14,9 +14,10 @@ use client::{Admin, ErrorCode};
 use inspection::topic_owner::TopicOwner;
 use inspection::topic_settings::broker_settings;
 use protocol::Collect;
+use rest::decode_path_segment;
 use security::jaas::LoginContext;
 
-use crate::definitions::{Definitions, SecretSource, User};
+use crate::definitions::{DEFAULT_ENTITY, Definitions, SecretSource, User};
 use crate::ownership::Section;
 use crate::settings::SECTIONS;
 use crate::{Connection, Mode};
@@ -56,16 +57,17 @@ impl State {
         }
         let noting = settings::note_settings_of_brokers(admin, &mut state);
         noting.await.context("read the settings of the brokers")?;
-        let all = &mut state.definitions;
+        let (all, omissions) = (&mut state.definitions, &mut state.omissions);
         all.acls = acls(admin).await?;
-        all.users = Some(users(admin).await?);
-        all.quotas = Some(quotas(admin).await?);
+        all.users = Some(users(admin, omissions).await?);
+        all.quotas = Some(quotas(admin, omissions).await?);
         if let Some(registry) = &connection.registry {
             services::read_schemas(registry, all, None, true).await.context("read the schemas")?;
         }
         if let Some(worker) = &connection.worker {
             all.connectors =
                 Some(services::connectors(worker).await.context("read the connectors")?);
+            omissions.extend(services::halted_connectors(worker).await?);
         }
         Ok(state)
     }
@@ -103,10 +105,10 @@ impl State {
             }
         }
         if file.users.is_some() {
-            all.users = Some(users(admin).await?);
+            all.users = Some(users(admin, &mut state.omissions).await?);
         }
         if file.quotas.is_some() {
-            all.quotas = Some(quotas(admin).await?);
+            all.quotas = Some(quotas(admin, &mut state.omissions).await?);
         }
         if file.has_schemas() || (file.schemas.is_some() && connection.registry.is_some()) {
             let reading = services::read_schemas(connection.registry()?, all, Some(file), prunes);
@@ -148,15 +150,20 @@ async fn acls(admin: &Admin) -> Result<Option<BTreeSet<AclBinding>>> {
     }
 }
 
-async fn users(admin: &Admin) -> Result<BTreeMap<String, User>> {
+async fn users(admin: &Admin, omissions: &mut Vec<String>) -> Result<BTreeMap<String, User>> {
     let described = admin.describe_user_scram_credentials(&[""; 0]).await;
     let mut users = BTreeMap::new();
     for (name, credentials) in described.context("read the users")? {
         let credentials = credentials.with_context(|| format!("read the user {name}"))?;
+        let name = real_name(admin, name).await?;
+        let counts = credentials.iter().map(|credential| credential.iterations).collect_set();
+        if counts.len() > 1 {
+            omissions.push(format!("All mechanisms of the user {name} get its most iterations."));
+        }
         let user = User {
             line: 0,
             mechanisms: credentials.iter().map(|credential| credential.mechanism).collect_set(),
-            iterations: credentials.iter().map(|credential| credential.iterations).max(),
+            iterations: counts.last().copied(),
             password: SecretSource::Variable(String::new()),
         };
         users.insert(name, user);
@@ -164,10 +171,28 @@ async fn users(admin: &Admin) -> Result<BTreeMap<String, User>> {
     Ok(users)
 }
 
+/// Brokers with ZooKeeper list their users in percent-encoding, but do not know them by that name.
+async fn real_name(admin: &Admin, listed: String) -> Result<String> {
+    let decoded = decode_path_segment(&listed);
+    if decoded == listed {
+        return Ok(listed);
+    }
+    let described = admin.describe_user_scram_credentials(&[&listed]).await;
+    let is_known = described.context("read the users")?.into_values().any(|it| it.is_ok());
+    Ok(if is_known { listed } else { decoded })
+}
+
 async fn quotas(
     admin: &Admin,
+    omissions: &mut Vec<String>,
 ) -> Result<BTreeMap<ClientQuotaEntity, BTreeMap<String, Option<f64>>>> {
-    let quotas = admin.describe_client_quotas(&[], false).await.context("read the quotas")?;
+    let mut quotas = admin.describe_client_quotas(&[], false).await.context("read the quotas")?;
+    let count = quotas.len();
+    // In a file, this name stands for all clients.
+    quotas.retain(|entity, _| entity.0.values().flatten().all(|name| name != DEFAULT_ENTITY));
+    if quotas.len() < count {
+        omissions.push(format!("The quotas of a client named {DEFAULT_ENTITY} are left out."));
+    }
     let quotas = quotas.into_iter().map(|(entity, values)| {
         (entity, values.into_iter().map(|(key, value)| (key, Some(value))).collect_map())
     });

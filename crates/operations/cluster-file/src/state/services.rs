@@ -87,6 +87,18 @@ pub(super) async fn connectors(worker: &RestApi) -> Result<BTreeMap<String, Conn
     Ok(connectors)
 }
 
+/// Returns a sentence for each connector that is paused or stopped, because a file has no states.
+pub(super) async fn halted_connectors(worker: &RestApi) -> Result<Vec<String>> {
+    let listed = worker.get("/connectors?expand=status").await.context("read the connectors")?;
+    let sentences = listed.as_object().into_iter().flatten().filter_map(|(name, expanded)| {
+        let state = expanded["status"]["connector"]["state"].as_str()?;
+        ["PAUSED", "STOPPED"].contains(&state).then(|| {
+            format!("The connector {name} is {state}, but it starts in a cluster that lacks it.")
+        })
+    });
+    Ok(sentences.collect())
+}
+
 fn referenced(subject: &Subject) -> impl Iterator<Item = String> {
     subject.versions.iter().flat_map(|version| &version.references).map(|it| it.subject.clone())
 }

@@ -86,6 +86,7 @@ async fn partitions(admin: &Admin) -> Result<BTreeMap<String, Topic>> {
             moving.map_or(partition.replicas.len(), |it| it.replicas.len() - it.removing.len())
         });
         let definition = Topic {
+            lacks_retention_unit: false,
             partitions: topic.partitions.len().try_into().ok(),
             replicas: replica_counts.min().and_then(|count| count.try_into().ok()),
             ..Topic::default()

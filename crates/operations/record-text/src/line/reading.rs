@@ -151,7 +151,8 @@ impl Reader {
         let (json, bytes) = (members.json(name), members.base64(field)?);
         if let Some(id) = members.get(id_name, "a schema id")? {
             let hash = members.get(hash_name, "text")?;
-            return self.copy(Stated { field, id, hash, json, bytes }, record);
+            let is_copy = members.is_exact_copy();
+            return self.copy(Stated { field, id, hash, json, bytes, is_copy }, record);
         }
         let is_typed = |json: &&str| {
             let is_exact = members.is_exact_copy() && json.starts_with('"');
@@ -165,20 +166,23 @@ impl Reader {
             }
             None => members.plain(field)?,
         };
-        // The writer of this line had no registry, so an id in the bytes may be that of any
-        // registry, even if this subject happens to have the same id.
-        if let Some((_, subject)) = required
-            && members.has(id_name)
-            && record.field(field).is_some()
-        {
-            subject.admit(record, field)?;
-            let own = "the id of a schema that the line does not identify";
-            return Err(Invalid(format!(
-                "{}. Read the source again with its registry",
-                LineError::unexpected(own, &record.topic, field)
-            )));
+        let Schemas::Checked(subjects, _) = &self.schemas else { return Ok(()) };
+        if !members.has(id_name) || record.field(field).is_none() {
+            return Ok(());
         }
-        Ok(())
+        // The writer of this line found no schema, so an id in the bytes may be that of any
+        // registry, even if this registry happens to have the same id.
+        let refusal = match required {
+            Some(_) => LineError::unexpected("no schema in this line", &record.topic, field),
+            None if subjects.decode(&record.topic, record, field)?.is_some() => Invalid(format!(
+                "the {field} starts with a schema id, but the line does not say of which schema"
+            )),
+            None => return Ok(()),
+        };
+        Err(Invalid(format!(
+            "{refusal}. If the source was read without its registry, read it again with the \
+             registry. To write these bytes anyway, produce only such lines with --raw"
+        )))
     }
 
     fn copy(&self, stated: Stated<'_>, record: &mut Record) -> Result<(), LineError> {

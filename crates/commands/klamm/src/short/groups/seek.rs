@@ -183,11 +183,9 @@ impl Seek<'_> {
                     );
                 };
                 let base = match position {
-                    Position::Offset(_) => Some(&0),
-                    _ => self.former.get(partition),
+                    Position::Offset(_) => 0,
+                    _ => self.base_of_distance(partition, number).await?,
                 };
-                let base =
-                    base.with_context(|| format!("the group has no offset in {partition}"))?;
                 let (source, offset) = ("--to".to_owned(), Some(base.saturating_add(number)));
                 return self
                     .checked(vec![Listed { source, partition: partition.clone(), offset }])
@@ -196,6 +194,20 @@ impl Seek<'_> {
         };
         let (offsets, _) = target.resolve(&self.groups, &self.group.group_id, partitions).await?;
         Ok(offsets.into_iter().map(|(partition, offset)| (partition, Some(offset))).collect_map())
+    }
+
+    /// Returns the offset from which a distance counts. A group often rests on a transaction
+    /// marker, so a step forward starts at the next record, or it would skip only that marker.
+    async fn base_of_distance(&self, partition: &TopicPartition, distance: i64) -> Result<i64> {
+        let current = self.former.get(partition);
+        let current =
+            *current.with_context(|| format!("the group has no offset in {partition}"))?;
+        if distance <= 0 {
+            return Ok(current);
+        }
+        let next = inspection::next_record_offset(self.admin, partition, current).await;
+        let next = next.context("find the group's next record; pass an offset to --to instead")?;
+        next.with_context(|| format!("the group has read {partition} to its end"))
     }
 
     /// Checks offsets that the user has given. An offset before the first record becomes the offset
