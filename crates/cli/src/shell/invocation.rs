@@ -495,8 +495,8 @@ mod tests {
     #[test]
     fn a_link_with_the_name_of_a_tool_that_there_is_not_is_refused_whatever_stands_behind_it() {
         for line in ["bin/kafka-foo.sh", "kafka-foo --version", "kafka-foo topics"] {
-            let refusal = "kafka-foo: there is no such tool in Klamm; `klamm help all` lists those \
-                           that there are";
+            let refusal = "kafka-foo: there is no such tool in Klamm; `klamm help all` lists the \
+                           tools";
             assert_eq!(called(line).1, refusal, "{line}");
         }
         let (_, refusal) = called("connect-foo.sh a.properties");

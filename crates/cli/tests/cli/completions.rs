@@ -44,7 +44,7 @@ fn the_manual_has_a_page_for_each_command() {
     assert_eq!(directory.klamm("man server start").succeeded(), page);
     assert_eq!(directory.klamm("man").succeeded(), directory.read("pages/klamm.1"));
     let pages = fs::read_dir(directory.path("pages")).unwrap().count();
-    let help = directory.klamm("help").succeeded();
+    let help = directory.klamm("help all").succeeded();
     assert_eq!(pages, listed_commands(&help).len() + 1);
     let refusal = directory.klamm("man brew").failed();
     assert!(refusal.ends_with("error: there is no command `brew`\n"), "{refusal}");

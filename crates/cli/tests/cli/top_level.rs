@@ -8,8 +8,7 @@ use crate::program::{Ran, TestDirectory};
 fn a_link_with_the_name_of_a_tool_that_klamm_has_not_says_so() {
     let directory = TestDirectory::new("top-level-unknown-tool", "unused");
     let refusal = directory.linked("kafka-foo.sh", "--version").failed();
-    let expected = "kafka-foo: there is no such tool in Klamm; `klamm help` lists those that \
-                    there are\n";
+    let expected = "kafka-foo: there is no such tool in Klamm; `klamm help all` lists the tools\n";
     assert_eq!(refusal, expected);
 }
 
@@ -41,7 +40,8 @@ fn help_lists_the_commands_and_explains_each() {
     let directory = TestDirectory::new("help", "d");
     let help = directory.klamm("help").succeeded();
     assert!(help.contains(".\n\neveryday commands:\n  topics list "), "{help}");
-    assert!(help.contains("\n\nstorage commands:\n  storage "), "{help}");
+    let all = directory.klamm("help all").succeeded();
+    assert!(all.contains("\n\nstorage commands:\n  storage "), "{all}");
     assert_eq!(directory.klamm("--help").succeeded(), help);
     let of_storage = directory.klamm("help storage").succeeded();
     let usage = "usage: klamm storage [-h] COMMAND ...\n";
@@ -65,7 +65,8 @@ fn all_help_fits_80_columns() {
         assert!(wide.is_empty() && help.starts_with("usage: "), "{command}: {wide:?}");
         help
     };
-    let top = help_of("");
+    help_of("");
+    let top = help_of("all");
     let commands = listed_commands(&top);
     assert!(commands.contains(&"server start") && commands.contains(&"man"), "{top}");
     for command in commands {
@@ -96,9 +97,12 @@ fn a_group_of_commands_has_help() {
         let run = |line: &str| directory.klamm(&line.replace("GROUP", group));
         let help = run("GROUP --help").succeeded();
         assert!(listed_commands(&help).contains(&&*format!("{group} stop")), "{help}");
-        for line in ["GROUP -h", "GROUP help", "help GROUP"] {
+        for line in ["GROUP -h", "GROUP help"] {
             assert_eq!(run(line).succeeded(), help);
         }
+        // A family of the same name can have further commands.
+        let family = run("help GROUP").succeeded();
+        assert!(listed_commands(&help).iter().all(|it| listed_commands(&family).contains(it)));
         assert_eq!(run("GROUP").failed(), help);
         assert_eq!(run("GROUP help stop").succeeded(), run("GROUP stop --help").succeeded());
     }
@@ -108,7 +112,7 @@ fn a_group_of_commands_has_help() {
 fn what_is_no_command_ends_with_one() {
     let directory = TestDirectory::new("no-command", "d");
     assert!(directory.klamm("").failed().starts_with("usage: klamm COMMAND "));
-    let expected = "klamm: there is no command `brew`; `klamm help` lists them\n";
+    let expected = "klamm: there is no command `brew`; `klamm help all` lists them\n";
     assert_eq!(directory.klamm("brew").failed(), expected);
 }
 

@@ -66,9 +66,6 @@ fn an_error_names_its_line_and_no_secret() {
         ("version: 2\nowns:\n", "line 2: list at least one prefix"),
         ("version: 2\nowns: shop.*\n", "line 2: write a prefix without *"),
         ("version: 2\ntopics:\n  a-${var.x}:\n", "line 3: the variable x has no value"),
-        ("acls: [{principal: 'User:a', deny: Read, groupPrefix: a*}]", "write `groupPrefix: a`"),
-        ("acls: [{principal: 'user:billing', deny: Read, topic: a}]", "write User:billing"),
-        ("acls: [{principal: 'User:shop-*', deny: Read, topic: a}]", "no pattern such as shop-*"),
     ] {
         let error = read(text, Path::new("")).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hunter2"), "{error}");
@@ -321,6 +318,13 @@ fn a_likely_typing_error_is_refused_only_for_a_new_object() {
     assert!(topic.contains("write 7d, or 7ms") && acl.contains("`topicPrefix: shop.`"));
     assert_eq!(plan(file, &state(file), Mode::Prune), "");
     assert_eq!(refusals(&write(&state(file))), [""; 0]);
+    for (file, advice) in [
+        ("acls: [{principal: 'User:a', deny: Read, groupPrefix: a*}]", "write `groupPrefix: a`"),
+        ("acls: [{principal: 'user:billing', deny: Read, topic: a}]", "write User:billing"),
+        ("acls: [{principal: 'User:shop-*', deny: Read, topic: a}]", "no pattern such as shop-*"),
+    ] {
+        assert!(refusals(file)[0].contains(advice), "{file}");
+    }
 }
 
 #[test]

@@ -109,7 +109,7 @@ fn brokers_export_the_lag_of_groups_and_the_space_of_disks() {
     let address = format!("127.0.0.1:{}", free_ports());
     let machine = with_orders("incident-metrics");
     machine.out("cluster stop");
-    let (directory, file) = (&machine.stage.directory, "klamm-cluster/broker-1/server.properties");
+    let (directory, file) = (&machine.stage.directory, "klamm-cluster/node-1/server.properties");
     directory.write(file, &format!("{}\nklamm.metrics.listener={address}\n", directory.read(file)));
     machine.out("cluster start");
     machine.out("consume orders -g billing --all");

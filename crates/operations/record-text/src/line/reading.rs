@@ -151,7 +151,7 @@ impl Reader {
         let (json, bytes) = (members.json(name), members.base64(field)?);
         if let Some(id) = members.get(id_name, "a schema id")? {
             let hash = members.get(hash_name, "text")?;
-            let is_copy = members.is_exact_copy();
+            let is_copy = members.has("offset");
             return self.copy(Stated { field, id, hash, json, bytes, is_copy }, record);
         }
         let is_typed = |json: &&str| {
