@@ -59,7 +59,8 @@ test("a phone shows the state on the map, a whole forecast, and a partition's me
   t.after(() => act("leave", "pocket"));
   const viewport = { width: 360, height: 740 };
   const page = await open(t, server, "/map?topic=narrow", { viewport });
-  await page.getByRole("columnheader", { name: "State" }).waitFor();
+  const { x, width } = await page.getByRole("columnheader", { name: "State" }).boundingBox();
+  assert.ok(x + width <= 360, `the column ends at ${x + width} px`);
   await visit(page, "/group", { id: "pocket" });
   await see(page, "No commit in 1 partition");
   const overflows = (all) => all.filter((it) => it.scrollWidth > it.clientWidth).length;

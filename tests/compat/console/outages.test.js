@@ -50,6 +50,10 @@ test("a stopped registry is an error", async (t) => {
   await kill(/registry/);
   await visit(page, "/topic/records", { topic: "numbers", q: "4711" });
   await see(page, /registry is unavailable/);
+  await click(page, "Export");
+  await click(page, "Download");
+  await see(page.getByRole("dialog"), /registry is unavailable/);
+  await click(page, "Cancel");
   await click(page, "Produce");
   await fill(page, { Value: "plain" });
   await click(page.getByRole("dialog"), "Produce");
@@ -68,7 +72,7 @@ test("a failed task and a dead worker are not healthy", async (t) => {
   await page.goto("/");
   await see(page, "The connectors could not be checked");
   await see(page, "Brokers up");
-  assert.equal(await page.getByText("The cluster is healthy").count(), 0);
+  assert.equal(await page.getByText(/^(The cluster is healthy|Healthy)/).count(), 0);
   await page.goto("/connectors");
   await page.getByRole("alert").waitFor();
   assert.equal(await page.getByText("No Connect cluster").count(), 0);

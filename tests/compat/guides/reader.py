@@ -134,7 +134,7 @@ class Reader:
 def fits(shown: list[str], printed: str) -> bool:
     """Compares the output without regard to white space. `…` stands for any text, and no output for all output."""
     # The manual omits the line with which a command names its cluster.
-    printed = re.sub(r"(?m)^Changing the .*$", "", printed)
+    printed = re.sub(r"(?m)^(Changing the|About to) .*$", "", printed)
     parts = ["".join(part.split()) for part in "\n".join(shown or ["…"]).split("…")]
     return re.fullmatch(".*?".join(map(re.escape, parts)), "".join(printed.split())) is not None
 

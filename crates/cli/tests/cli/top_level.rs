@@ -97,12 +97,11 @@ fn a_group_of_commands_has_help() {
         let run = |line: &str| directory.klamm(&line.replace("GROUP", group));
         let help = run("GROUP --help").succeeded();
         assert!(listed_commands(&help).contains(&&*format!("{group} stop")), "{help}");
-        for line in ["GROUP -h", "GROUP help"] {
-            assert_eq!(run(line).succeeded(), help);
-        }
+        assert_eq!(run("GROUP -h").succeeded(), help);
         // A family of the same name can have further commands.
         let family = run("help GROUP").succeeded();
         assert!(listed_commands(&help).iter().all(|it| listed_commands(&family).contains(it)));
+        assert_eq!(run("GROUP help").succeeded(), family);
         assert_eq!(run("GROUP").failed(), help);
         assert_eq!(run("GROUP help stop").succeeded(), run("GROUP stop --help").succeeded());
     }

@@ -113,7 +113,7 @@ pub(super) async fn export(
     selection.subjects = caller.subjects().map(Arc::new);
     let export = Export::start(reader, &selection, format).await?;
     let name = format!("{}.{}", selection.topic, format.extension());
-    Ok(attachment(&name, Body::from_stream(export.into_stream())))
+    Ok(attachment(&name, Body::from_stream(export.into_stream().await?)))
 }
 
 pub(super) async fn describe(

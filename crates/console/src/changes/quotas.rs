@@ -95,7 +95,12 @@ fn operations(
     for (key, text) in values {
         let invalid = || ApiError::bad_request(format!("{key} must be a number above 0"));
         let parse = |text: String| {
-            let number = without_units(&key, &text).ok()?.trim().parse::<f64>().ok();
+            // The pages print a rate as `10.0 MiB/s`.
+            let number = without_units(&key, text.trim().trim_end_matches("/s"))
+                .ok()?
+                .trim()
+                .parse::<f64>()
+                .ok();
             number.filter(|it| it.is_finite() && *it > 0.0)
         };
         let value = text.map(|text| parse(text).ok_or_else(invalid)).transpose()?;
@@ -138,6 +143,7 @@ mod tests {
         };
         assert_eq!([count("set", Some("5.0")), count("unset", None)], [Some(0); 2]);
         assert_eq!([count("set", Some("6")), count("set", None)], [Some(1); 2]);
+        assert_eq!(count("producer_byte_rate", Some("10.0 MiB/s")), Some(1));
         for invalid in ["", "0", "NaN", "inf", "1 MB"] {
             assert_eq!(count("set", Some(invalid)), None, "{invalid}");
         }

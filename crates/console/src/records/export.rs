@@ -71,9 +71,12 @@ impl Export {
         self.unread.values().map(|range| range.end - range.start).fold(0, i64::saturating_add)
     }
 
-    pub(crate) fn into_stream(self) -> impl Stream<Item = io::Result<Vec<u8>>> {
+    /// Reads the first piece at once, because only an error before the response reaches the page.
+    pub(crate) async fn into_stream(self) -> Result<impl Stream<Item = io::Result<Vec<u8>>>> {
         let format = self.format;
-        let pieces = stream::try_unfold(self, Self::next_piece).flat_map(move |piece| {
+        let (first, rest) = self.next_piece().await?.unzip();
+        let rest = stream::iter(rest).flat_map(|rest| stream::try_unfold(rest, Self::next_piece));
+        let pieces = stream::iter(first.map(Ok)).chain(rest).flat_map(move |piece| {
             stream::iter(match piece {
                 Ok(piece) => vec![Ok(piece)],
                 Err(error) => {
@@ -83,10 +86,10 @@ impl Export {
             })
         });
         // The server flushes when the stream is pending, and discards its buffer at an error.
-        stream::iter([Ok(format.heading())]).chain(pieces).then(|piece| async {
+        Ok(stream::iter([Ok(format.heading())]).chain(pieces).then(|piece| async {
             tokio::task::yield_now().await;
             piece
-        })
+        }))
     }
 
     async fn next_piece(mut self) -> Result<Option<(Vec<u8>, Self)>> {

@@ -76,7 +76,7 @@ function healthBadge({ isDisconnected, error, severity }) {
   if (isDisconnected) return badge("neutral", "Disconnected");
   if (error) return badge("critical", "Unreachable");
   if (!severity) return badge("neutral", "Connecting");
-  if (severity === "info") return badge("ok", "Healthy");
+  if (severity === "info") return badge("ok", "Brokers healthy");
   return badge(severity, severity === "warning" ? "Warnings" : "Critical");
 }
 

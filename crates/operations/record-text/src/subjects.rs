@@ -140,10 +140,15 @@ impl Subjects {
         Ok(Subject(versions))
     }
 
-    /// Whether encoding the JSON again gives exactly these bytes.
+    /// Whether encoding the JSON again always gives exactly these bytes.
     pub(crate) fn reproduces(&self, decoded: &WithSchema, bytes: &[u8]) -> bool {
         let id = id_of(&decoded.schema_id).filter(|id| matches!(id, SchemaId::Number(_)));
-        id.and_then(|id| self.encode(id, &decoded.json).ok()).is_some_and(|again| again == bytes)
+        let is_stable = |id: &SchemaId| {
+            let writer = self.registry.blocking(|| self.registry.schema(*id, None));
+            writer.is_ok_and(|writer| writer.definition.schema().has_stable_encoding())
+        };
+        let again = id.filter(is_stable).and_then(|id| self.encode(id, &decoded.json).ok());
+        again.is_some_and(|again| again == bytes)
     }
 
     /// Encodes JSON with the latest version of a subject, which must exist.
@@ -171,6 +176,13 @@ impl Subjects {
             Some(json) => self.fitting_schema(subject, (&stated, json), source, record)?,
             None => self.same_schema(subject, field, source, hash.as_deref())?,
         };
+        if own.is_none() && !subject.exists() {
+            return Err(LineError::Fatal(format!(
+                "the {field} seems to have the schema {source} of its source, which this registry \
+                 lacks. If the topic's {field}s have a schema, register it here first, or use \
+                 `klamm schemas import`. If they only look like it, ignore the schemas (--raw)"
+            )));
+        }
         let Some(own) = own else {
             return Err(LineError::Fatal(format!(
                 "the topic's consumers expect a version of {topic}-{field}, but no version in this \

@@ -226,6 +226,12 @@ impl Schema {
         }
     }
 
+    /// Whether the same JSON is always encoded as the same bytes. Protobuf's encoder writes the
+    /// entries of a map in a random order.
+    pub fn has_stable_encoding(&self) -> bool {
+        !matches!(&self.model, Model::Protobuf(schema) if schema.has_maps())
+    }
+
     /// Returns the canonical text. Two schemas with the same canonical text and the same references
     /// count as the same schema.
     pub fn text(&self) -> &str {

@@ -120,6 +120,30 @@ fn a_copy_to_another_registry_replaces_only_the_schema_id() {
     assert!(ran.errors.contains("unset the variable"), "{ran:?}");
 }
 
+#[cfg(feature = "schemas")]
+#[test]
+fn a_copy_keeps_the_order_of_the_entries_of_maps() {
+    let machine = Machine::start("copy-maps", "--schema-registry-port REGISTRY");
+    let field = json!({"name": "m", "type": {"type": "map", "values": "int"}});
+    for (kind, schema) in [
+        ("proto", "syntax = \"proto3\"; message M { map<string, int32> m = 1; }".to_owned()),
+        ("avsc", json!({"type": "record", "name": "M", "fields": [field]}).to_string()),
+    ] {
+        machine.stage.directory.write(&format!("m.{kind}"), &schema);
+        for topic in [kind.to_owned(), format!("{kind}-copy")] {
+            machine.out(&format!("topics create {topic} -p 1"));
+            machine.out(&format!("schemas register {topic}-value m.{kind}"));
+        }
+        let lines = "{\"m\":{\"b\":1,\"a\":2}}\n".repeat(100);
+        machine.pipe(lines, &format!("produce {kind}")).succeeded();
+        let saved = machine.out(&format!("consume {kind} --all --format json"));
+        machine.pipe(saved, &format!("produce {kind}-copy --format json")).succeeded();
+        let copy = content(&machine, &format!("{kind}-copy"), "--raw");
+        assert!(copy == content(&machine, kind, "--raw"), "{kind}");
+    }
+    machine.refuses(r#"{"m":{"a":"one"}}"#, "produce proto", "at /m/a");
+}
+
 #[test]
 fn a_line_is_refused_if_it_is_ambiguous_or_too_long() {
     let machine = Machine::start("copy-lines", "");

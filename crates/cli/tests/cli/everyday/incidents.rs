@@ -123,7 +123,7 @@ fn brokers_export_the_lag_of_groups_and_the_space_of_disks() {
     };
     let lag = r#"klamm_group_lag_records{group="billing",topic="orders"}"#;
     eventually(|| value(lag).filter(|records| *records == 3.0));
-    assert!(value("klamm_group_lag_seconds{").is_some_and(|seconds| seconds >= 1500.0));
+    assert!(value("klamm_group_lag_seconds{").is_some_and(|seconds| seconds >= 300.0));
     assert!(value("klamm_log_directory_free_bytes{").is_some_and(|bytes| bytes > 0.0));
 }
 

@@ -38,7 +38,9 @@ fn shown(lines: &[String]) -> Vec<String> {
         let words: Vec<&str> = line.split_whitespace().collect();
         words.join(" ")
     });
-    lines.filter(|line| !line.is_empty() && !line.starts_with("Changing the ")).collect()
+    let names_cluster =
+        |line: &str| ["Changing the ", "About to "].iter().any(|it| line.starts_with(it));
+    lines.filter(|line| !line.is_empty() && !names_cluster(line)).collect()
 }
 
 fn partition(line: &str) -> &str {

@@ -57,7 +57,8 @@ pub fn write(
         append(format_args!("\"{field}\":{}", decoded.json), out);
         append(format_args!(",\"{field}SchemaId\":{}", decoded.schema_id), out);
         append(format_args!(",\"{field}SchemaHash\":\"{}\"", decoded.schema_hash), out);
-        if !subjects.reproduces(&decoded, bytes) {
+        // A number can look like data with a schema id, and a changed key is another key.
+        if field == Field::Key || !subjects.reproduces(&decoded, bytes) {
             out.push(b',');
             base64(field, bytes, out);
         }

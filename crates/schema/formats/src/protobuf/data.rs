@@ -120,6 +120,7 @@ pub(crate) fn encode_json(
 fn located(error: DataError, path: &serde_path_to_error::Path) -> DataError {
     path.iter().rev().fold(error, |error, segment| match segment {
         serde_path_to_error::Segment::Map { key } => error.in_field(key),
+        serde_path_to_error::Segment::Seq { index } => error.in_field(&index.to_string()),
         _ => error,
     })
 }

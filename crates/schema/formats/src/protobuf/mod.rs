@@ -94,6 +94,11 @@ pub fn is_built_in(name: &str) -> bool {
 }
 
 impl ProtobufSchema {
+    /// Whether the file or one of its imports declares a map.
+    pub(crate) fn has_maps(&self) -> bool {
+        self.file.parent_pool().all_messages().any(|message| message.is_map_entry())
+    }
+
     pub(crate) const fn file(&self) -> &FileDescriptor {
         &self.file
     }
