@@ -42,7 +42,7 @@ test("a tiered topic shows its size in the tier, also before its deletion", asyn
 test("a stopped registry is an error", async (t) => {
   const schema = { type: "record", name: "R", fields: [{ name: "n", type: "int" }] };
   await writeFile(`${fixture.scratch}/n.avsc`, JSON.stringify(schema));
-  await run("schemas register numbers-value n.avsc");
+  await run(`schemas register numbers-value n.avsc --url http://127.0.0.1:${port + 4}`);
   await run("topics create numbers");
   await run("produce numbers", '{"n":4711}\n');
   const page = await open(t, server, "/schemas");
