@@ -1,6 +1,7 @@
 """`klamm connectors`, against a worker of either kind."""
 
 import json
+import re
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -20,13 +21,13 @@ def expect_text(text: str, part: str) -> None:
 
 
 def run(*command: object, code: int = 0, **options: Any) -> str:
-    """The output and errors of a command, which must exit with `code`."""
+    """The output and errors of a command, which must exit with `code`, without the line that names the worker."""
     done = subprocess.run(
         list(map(str, command)), capture_output=True, text=True, timeout=2 * SECONDS_MAX, **options
     )
     if done.returncode != code:
         raise Failure(f"{command} exited with {done.returncode}, not {code}: {done.stdout}{done.stderr}")
-    return done.stdout + done.stderr
+    return done.stdout + re.sub(r"(?m)^(Changing the|About to) .*\n", "", done.stderr)
 
 
 def check(klamm: Path, worker: Worker, folder: Path, name: str) -> None:
