@@ -51,7 +51,7 @@ def added_table(klamm: str, capture: Capture) -> None:
     def snapshot(*arguments: str) -> tuple[int, str]:
         command = [klamm, "connectors", "snapshot", "--url", capture.worker.url, capture.name, *arguments]
         done = subprocess.run(command, capture_output=True, text=True)
-        return done.returncode, done.stdout + done.stderr
+        return done.returncode, done.stdout if done.returncode == 0 else done.stderr
 
     capture.sql("CREATE TABLE more (id int PRIMARY KEY); INSERT INTO more VALUES (1), (2); CREATE TABLE keyless (a int)")
     capture.start({"table.include.list": "public.t", "publication.autocreate.mode": "filtered"})

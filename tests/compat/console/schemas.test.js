@@ -2,10 +2,11 @@
 
 import assert from "node:assert/strict";
 import { spawn } from "node:child_process";
+import { createHash } from "node:crypto";
 import { once } from "node:events";
 import { test } from "node:test";
 import { BAD_TEXTS, checkAccessibility, open, rows, see, visit } from "./browser.js";
-import { createTopic, eventually, fixture, produce, startConsole } from "./cluster.js";
+import { createTopic, eventually, fixture, klamm, produce, startConsole } from "./cluster.js";
 import { begin, click, confirm, fill, postJson, preview } from "./forms.js";
 
 const record = (...fields) => JSON.stringify({ type: "record", name: "Person", fields });
@@ -63,6 +64,8 @@ test("records are decoded, filtered and produced, and versions are compared", as
   );
   assert.match(exported, /""city"":""Graz""/);
 
+  await t.test("generated records are equal after each kind of copy", () => checkCopies(page, url));
+
   await createTopic("notes", 1);
   await produce("notes", ["plain"]);
   const replay = "/api/record/replay?topic=notes&partition=0&offset=0";
@@ -96,3 +99,38 @@ test("records are decoded, filtered and produced, and versions are compared", as
   await visit(page, "/schemas");
   await see(page, "schema registry is unavailable");
 });
+
+/** Copies records with random keys and values through the console's import and `klamm produce`. */
+async function checkCopies(page, url) {
+  const servers = ["-b", fixture.bootstrap, "--schema-registry", url, "--format", "json"];
+  const topics = ["drawn", "drawn-imported", "drawn-produced", "drawn-piped"];
+  for (const topic of topics) {
+    await createTopic(topic, 3);
+    const words = ["schemas", "register", `${topic}-value`, "-", "--type", "avro", "--url", url];
+    await klamm(words, record(AGE, CITY));
+  }
+  const lines = Array.from({ length: 300 }, (_, index) => {
+    const bytes = createHash("sha256").update(String(index)).digest();
+    const city = [null, ...BAD_TEXTS][bytes[4] % 7];
+    const value = index % 9 === 0 ? null : { age: bytes.readInt32BE(), city };
+    const keyBase64 = bytes.subarray(0, index % 12).toString("base64");
+    return JSON.stringify({ keyBase64, value, partition: bytes[5] % 3 });
+  });
+  await klamm(["produce", "drawn", ...servers, "--keep-partitions"], lines.join("\n"));
+  const request = (...parts) => page.evaluate(async (it) => (await fetch(...it)).text(), parts);
+  const upload = async (topic, body) => {
+    const path = `/api/records/produce?topic=${topic}&layout=jsonl&keepsTimestamps=true`;
+    assert.match(await request(path, { method: "POST", body }), /"count":300/);
+  };
+  const exported = await request("/api/records/export?topic=drawn&format=jsonl");
+  await upload("drawn-imported", exported);
+  await klamm(["produce", "drawn-produced", ...servers], exported);
+  await upload("drawn-piped", await klamm(["consume", "drawn", "--all", ...servers]));
+  const contents = [];
+  for (const topic of topics) {
+    const words = ["consume", topic, "--all", "--raw", "--format", "json", "-b", fixture.bootstrap];
+    contents.push((await klamm(words)).replaceAll(`"${topic}"`, "").split("\n").sort());
+    await klamm(["schemas", "delete", `${topic}-value`, "--url", url]);
+  }
+  contents.forEach((content) => assert.deepEqual(content, contents[0]));
+}

@@ -95,7 +95,7 @@ def secured(release: Release) -> None:
     tls = {"ssl.ca.pem": authority, "ssl.key.pem": own["tls.key"], "ssl.certificate.pem": own["tls.crt"]}
     for user, password, topics in [("billing", "from-a-variable", ["orders"]), ("shipping", "from-a-file", [])]:
         expect(f"the topics of {user}", list(metadata(BOOTSTRAP, tls | login("SCRAM-SHA-512", user, password)).topics), topics)
-    expect_end(upgrade(release, values), 0, "The file matches")
+    expect_end(upgrade(release, values), 0, "Made 2 changes")
 
 
 def upgrade(release: Release, values: Object) -> Pod:
