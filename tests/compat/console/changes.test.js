@@ -206,6 +206,7 @@ test("the balancer previews a plan on the map, and is paused and resumed", async
   await writeFile(file, JSON.stringify({ version: 1, partitions }));
   await tool("reassign-partitions", "--execute", "--reassignment-json-file", file);
   await see(topic, "changed since the plan");
+  await see(page, "Replicas or leaders have moved since this plan");
   assert.equal(await topic.locator(".mark").count(), 0);
   await visit(page, "/map", { topic: "skewed" });
   await see(row, "changed since the plan");

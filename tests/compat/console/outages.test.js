@@ -18,10 +18,13 @@ const started = await run(`cluster start --nodes 3 --port ${port} ${DIRECTORY} $
 after(() => run(`cluster stop ${DIRECTORY}`));
 const server = { url: printedUrl(started) };
 
-async function kill(part) {
+async function pidOf(isWanted) {
   const status = await run(`cluster status ${DIRECTORY} --output json`);
-  const all = status.trim().split("\n").map(JSON.parse);
-  process.kill(all.find((it) => part.test(it.part ?? "")).pid, "SIGKILL");
+  return status.trim().split("\n").map(JSON.parse).find(isWanted).pid;
+}
+
+async function kill(part) {
+  process.kill(await pidOf((it) => part.test(it.part ?? "")), "SIGKILL");
 }
 
 test("a tiered topic shows its size in the tier, also before its deletion", async (t) => {
@@ -78,16 +81,25 @@ test("a failed task and a dead worker are not healthy", async (t) => {
   assert.equal(await page.getByText("No Connect cluster").count(), 0);
 });
 
-test("a broker that returns is not reported as unreachable again", async (t) => {
+test("a poll that a slow broker delays does not report a broker that has returned", async (t) => {
   const page = await open(t, server, "/map");
-  await run(`cluster kill 3 ${DIRECTORY}`);
-  await see(page, /broker 3 fenced/i);
-  const count = () => page.getByText(/broker 3 unreachable/i).count();
-  const before = await count();
-  await run(`cluster start ${DIRECTORY}`);
-  await see(page, /broker 3 up/i);
-  await eventually(async () => assert.match(await page.locator(".stats").textContent(), /Under-replicated0/));
-  assert.equal(await count(), before);
+  const events = () =>
+    page.evaluate(async () => (await (await fetch("/api/map")).json()).cluster.timeline.events);
+  const phrasesSince = async (ms) =>
+    (await events()).flatMap(({ timeMs, phrases }) => (timeMs > ms ? phrases : [])).join();
+  // A poll must begin while broker 3 is down, which takes a few attempts.
+  for (const downMs of [1000, 1500, 2000]) {
+    const slow = await pidOf((it) => it.nodeId === 2);
+    process.kill(await pidOf((it) => it.nodeId === 3), "SIGKILL");
+    process.kill(slow, "SIGSTOP");
+    await page.waitForTimeout(downMs);
+    await run(`cluster start 3 ${DIRECTORY}`);
+    const returnedMs = Date.now();
+    await page.waitForTimeout(5000);
+    process.kill(slow, "SIGCONT");
+    assert.doesNotMatch(await phrasesSince(returnedMs + 700), /broker 3 unreachable/);
+    await see(page.locator(".stats"), "Brokers up3of 3");
+  }
 });
 
 test("without a quorum, every list says that it may be incomplete", async (t) => {

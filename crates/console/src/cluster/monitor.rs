@@ -12,8 +12,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::Address;
+use client::probe::join_all;
 use inspection::SILENCE;
-use inspection::{Collected, Topology, collected};
+use inspection::{Collected, Snapshot, Topology, collected};
+use protocol::generated::MetadataRequest;
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
 
@@ -29,6 +31,8 @@ const DETAILS_INTERVAL_PER_PARTITION: Duration = Duration::from_millis(1);
 const LEADERS_INTERVAL_PER_PARTITION: Duration = Duration::from_micros(10);
 /// The factor for both intervals while no page is open.
 const IDLE_FACTOR: u32 = 8;
+/// The time in which a broker must respond to count as having returned during a poll.
+const RETURN_TIMEOUT: Duration = Duration::from_millis(300);
 
 /// The cached state of the cluster. Clones share it.
 #[derive(Clone)]
@@ -214,6 +218,13 @@ impl Monitor {
         // Pages need the racks, and the other brokers in case the bootstrap servers go down.
         let brokers = timeout(SILENCE, self.0.clients.cluster.refresh(&[]));
         let (details, _) = tokio::join!(Details::collect(clients, previous.as_deref()), brokers);
+        // A slow broker delays the whole poll, and another broker may have returned meanwhile.
+        let details = match details {
+            Ok(details) if has_returned_broker(clients, &details).await => {
+                Details::collect(clients, previous.as_deref()).await
+            }
+            details => details,
+        };
         let Ok(details) = details else {
             // The other loop reports an unreachable cluster.
             return;
@@ -238,6 +249,16 @@ impl Monitor {
     }
 }
 
+/// Whether a broker that has failed in this poll responds now.
+async fn has_returned_broker(clients: &Clients, details: &Details) -> bool {
+    let Snapshot { topology, reports, .. } = &details.snapshot;
+    let failed = topology.unfenced().filter(|(id, _)| matches!(reports.get(id), Some(Err(_))));
+    let no_topics = &MetadataRequest { topics: Some(Vec::new()), ..Default::default() };
+    let checks =
+        failed.map(|(_, address)| timeout(RETURN_TIMEOUT, clients.probe.send(address, no_topics)));
+    join_all(checks).await.iter().any(|response| matches!(response, Ok(Ok(_))))
+}
+
 #[cfg(test)]
 mod tests {
     use std::collections::{BTreeMap, BTreeSet};
@@ -245,7 +266,7 @@ mod tests {
 
     use client::Cluster;
     use inspection::quorum::QuorumState;
-    use inspection::{Snapshot, Transactions, Transfer};
+    use inspection::{Transactions, Transfer};
 
     use super::*;
 
