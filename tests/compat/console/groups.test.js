@@ -70,7 +70,7 @@ test("the tables equal the tool's output, and lag has an age", async (t) => {
   await page.getByRole("link", { name: "accounting" }).press("Enter");
   const offsets = (await describe()).map((it) => [
     it.partition,
-    it.clientId,
+    it.clientId + it.memberId,
     it.offset,
     it.logEndOffset,
     it.lag,
